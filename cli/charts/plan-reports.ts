@@ -10,6 +10,7 @@ import { firstModel, generateTests, isBinding, openProject, type Result } from "
 import type { GivenOptions } from "#coverage/project/job";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { chartSvg } from "#visualizer/chart/svg";
+import { svgHeat } from "#visualizer/chart/svg-heat";
 import { type Terminal, toJson } from "../terminal/output.ts";
 import { withoutSecrets } from "#coverage/secrets";
 
@@ -71,7 +72,7 @@ async function formatReports(results: readonly Result[], options: PlanOptions, i
     return (await ifInstalled(() => import("#visualizer/history/test-recording"))).testRecording(plan, found);
   // The inspector's diagram of the chart is coloured by how often the tests take each transition.
   const { layoutChart } = await ifInstalled(() => import("#visualizer/chart/layout"));
-  const heat = { transitions: found.taken, states: found.visited };
+  const heat = svgHeat(found.taken, found.visited);
   const picture = chartSvg(await layoutChart(chartDefinition(plan.model.machine)), { heat });
   return options.report === "html" ? toHtml(found, picture) : picture;
 }

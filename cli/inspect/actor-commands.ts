@@ -14,6 +14,7 @@ import { invalid } from "#services/rpc/arguments";
 import { parseJsonValue, valueJson } from "#services/rpc/values/value-text";
 import type { QuorateClient } from "#services/types/public-types";
 import { type ActorCensus, actorFilters, type KindChart } from "#visualizer/cluster/actor-views";
+import { chartMermaid } from "#visualizer/chart/mermaid";
 import { isChartList } from "#visualizer/application/application-frames";
 import type { ChartDefinition } from "#visualizer/chart/definition";
 import { LayoutThread } from "#visualizer/chart/layout-thread";
@@ -76,6 +77,9 @@ export function actorCommands(
     },
     "actors.kinds": reading([], async (args, call) => kindsIn(await storeOf(poller, args), call)),
     "actors.chart": reading(["kind", "src"], async (args) => chartOf(await recordsOf(args), args)),
+    "actors.mermaid": reading(["kind", "src"], async (args) =>
+      chartMermaid((await chartOf(await recordsOf(args), args)).definition),
+    ),
     "actors.layout": reading(["kind", "src", "view"], async (args) => {
       const view = readChartView(args["view"]);
       if (view === null) throw invalid("view is no view of a chart");

@@ -8,7 +8,7 @@ import type { QuorateClient } from "#services/types/public-types";
 import { type Store, storeNamed } from "#services/client/stores";
 import type { CommandArgs, CommandPort } from "#visualizer/server/commands";
 import type { NodeFaults } from "../node/fault-bus.ts";
-import { valueJson } from "#services/rpc/values/value-text";
+import { showValue, valueJson } from "#services/rpc/values/value-text";
 import { typedValueOf } from "#services/transfer/value-types";
 import { listedEntries } from "./listed-entries.ts";
 
@@ -33,9 +33,12 @@ function valueIn({ typed, value }: CommandArgs): unknown {
   return typeof typed === "string" ? typedValueOf(typed) : (value ?? null);
 }
 
-/** Values may be anything that msgpack carries; the page is shown what JSON makes of them. */
+/** Values may be anything that msgpack carries. If JSON would turn a number into a string, `text` has it as a number. */
 function shown(entry: { readonly key: string; readonly value: unknown; readonly version: string } | undefined): Json {
-  return entry === undefined ? null : (JSON.parse(valueJson(entry)) as Json);
+  if (entry === undefined) return null;
+  const plain = JSON.parse(valueJson(entry)) as { readonly value: Json };
+  const text = typeof entry.value === "string" ? undefined : showValue(entry.value);
+  return text === undefined || text === JSON.stringify(plain.value) ? plain : { ...plain, text };
 }
 
 /** @param poller lists and watches the keys. */
@@ -164,20 +167,26 @@ export interface LocalControls {
 }
 
 export function localCommands(controls: LocalControls): CommandsByName {
-  const onNode = (did: string, run: (node: string) => void | Promise<void>): CommandPort => ({
+  // A signal can be refused, and takes no time, so the timeline hears of it only afterwards.
+  const signalling = (did: string, signal: (node: string) => void): CommandPort => ({
     changes: true,
     args: ["node"],
-    run: async (args) => {
-      await run(text(args, "node"));
+    run: async (args, noted) => {
+      signal(text(args, "node"));
+      noted?.(`${text(args, "node")} was ${did}`);
       return {};
     },
-    note: (args) => `${text(args, "node")} was ${did}`,
   });
   return {
-    "node.pause": onNode("paused", (node) => controls.pause(node)),
-    "node.resume": onNode("resumed", (node) => controls.resume(node)),
-    "node.kill": { ...onNode("killed", (node) => controls.kill(node)), ends: (args) => text(args, "node") },
-    "node.restart": onNode("restarted", (node) => controls.restart(node)),
+    "node.pause": signalling("paused", (node) => controls.pause(node)),
+    "node.resume": signalling("resumed", (node) => controls.resume(node)),
+    "node.kill": { ...signalling("killed", (node) => controls.kill(node)), ends: (args) => text(args, "node") },
+    "node.restart": {
+      changes: true,
+      args: ["node"],
+      run: (args) => controls.restart(text(args, "node")).then(() => ({})),
+      note: (args) => `${text(args, "node")} was restarted`,
+    },
     "net.faults": {
       changes: true,
       args: ["cut", "delayMs", "dropPercent"],

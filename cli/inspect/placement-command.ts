@@ -12,6 +12,8 @@ import {
   planCommand,
   type PlanView,
 } from "#visualizer/cluster/placement-view";
+import { peersCommand } from "#visualizer/cluster/peer-facts";
+import { text } from "./inspector-commands.ts";
 
 const timeoutMs = 2000;
 const planTimeoutMs = 10_000;
@@ -50,6 +52,17 @@ export function placementCommands(client: QuorateClient): Readonly<Record<string
   };
   return {
     [placementCommand]: shared(async () => placementViewOf(await client.status({ timeoutMs }))),
+    [peersCommand]: {
+      changes: false,
+      args: ["ensemble"],
+      run: async (args) => {
+        const ensemble = text(args, "ensemble");
+        const found = Object.entries((await client.status({ timeoutMs })).ensembles).find(
+          ([name]) => name === ensemble,
+        );
+        return (found?.[1].peers ?? []) as unknown as Json;
+      },
+    },
     [planCommand]: shared(() => internalsOf(client.admin).plan({ timeoutMs: planTimeoutMs })),
   };
 }

@@ -188,8 +188,9 @@ export class NodeProcesses {
         this.#applyFaults();
       },
       resume: (name) => {
-        this.#find(name).signal("SIGCONT");
-        this.#paused.delete(this.#find(name));
+        const node = this.#findRunning(name);
+        if (!this.#paused.delete(node)) throw new QuorateError("INVALID_ARGUMENT", `${name} is not paused`);
+        node.signal("SIGCONT");
         this.#applyFaults();
       },
       kill: (name) => {

@@ -203,9 +203,10 @@ describe("faults on purpose", () => {
     }
     expect(controls.faults).not.toHaveBeenCalled();
     await expect(commands["node.kill"]?.run({})).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
-    await commands["node.kill"]?.run({ node: "n2" });
+    const noted = vi.fn();
+    await commands["node.kill"]?.run({ node: "n2" }, noted);
     expect(controls.kill).toHaveBeenCalledWith("n2");
-    expect(commands["node.kill"]?.note?.({ node: "n2" })).toBe("n2 was killed");
+    expect(noted.mock.calls).toEqual([["n2 was killed"]]);
     expect(Object.values(commands).every(({ changes }) => changes)).toBe(true);
   });
 });

@@ -27,6 +27,11 @@ describe("the built page", () => {
     const html = readFileSync(join(pageDirectory(), "index.html"), "utf8");
     expect(html).not.toMatch(/https?:|<script(?![^>]*src=)/);
   });
+
+  it.each(["preact", "@preact/signals", "@preact/signals-core"])("carries the licence of %s", (name) => {
+    const licence = readFileSync(join(import.meta.dirname, "../../node_modules", name, "LICENSE"), "utf8");
+    expect(readFileSync(join(pageDirectory(), "THIRD-PARTY-LICENSES.md"), "utf8")).toContain(licence.trim());
+  });
 });
 
 const chromium = findChromium();

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startNatsServer } from "#cli/up/nats-server";
+import { startNatsServer, type StartOptions } from "#cli/up/nats-server";
 import { eventually, findNatsServer } from "#test/support/cluster";
 import { command } from "./inspect-process.ts";
 
@@ -26,9 +26,10 @@ export interface UpProcess {
   stop(): Promise<void>;
 }
 
-export async function startUp(): Promise<UpProcess> {
+/** @param server the program of the NATS server. */
+export async function startUp(server: StartOptions = { bin: findNatsServer() ?? "" }): Promise<UpProcess> {
   const directory = mkdtempSync(join(tmpdir(), "quorate-page-"));
-  const nats = await startNatsServer({ bin: findNatsServer() ?? "" });
+  const nats = await startNatsServer(server);
   const up = spawn(process.execPath, [
     command,
     "up",

@@ -11,6 +11,12 @@ export function failureOf({ lastStep }: ActorNow): LogEntry | undefined {
   return lastStep !== null && annotationOf(lastStep.record, "@status") === "error" ? lastStep : undefined;
 }
 
+/** Puts the failure of the chosen actor first, and then the newest ones, because only a few have room. */
+export function byUrgency(failures: readonly LogEntry[], chosen: string): LogEntry[] {
+  const rank = ({ record }: LogEntry): number => Number(record.actor === chosen);
+  return failures.toSorted((a, b) => rank(b) - rank(a) || b.serial - a.serial);
+}
+
 export class Departures {
   #actors: readonly ActorNow[] = [];
   #failures: readonly LogEntry[] = [];
@@ -29,8 +35,8 @@ export class Departures {
     const name = nameOf(entry.record.actor);
     if (known === undefined)
       this.#actors = this.#actors.filter((one) => failureOf(one) !== undefined && nameOf(one.actor) !== name);
-    // The end of a child is a step of its parent, which also gets its error.
-    else if (entry.record.kind === "stopped" && !name.includes("/")) this.#keep([known]);
+    // The ordinary end of a child is only a step of its parent.
+    else if (entry.record.kind === "stopped" && (!name.includes("/") || failureOf(known))) this.#keep([known]);
   }
 
   /** Returns the departed actors to list beside the running ones: those that have failed, or all if none runs. */

@@ -13,7 +13,7 @@ export interface StepAnnotations {
   readonly "@status"?: string;
   /** The message of the error, with the status `error`. */
   readonly "@error"?: string;
-  /** Present if the option `context` has selected what the record has of the context. JSON-LD uses `@context`. */
+  /** Present if the option `context` has selected what the record has of the context, and hidden the payload. JSON-LD uses `@context`. */
   readonly "@selected"?: string;
 }
 
@@ -50,18 +50,23 @@ export function isGuarded({ guard }: ChartTransition): boolean {
   return guard !== "" && guard !== "else";
 }
 
+/** Whether a transition for `descriptor`, which may be a wildcard, handles an event. */
+export function matchesDescriptor(descriptor: string, event: string): boolean {
+  if (descriptor === event || event === "") return descriptor === event;
+  return descriptor === "*" || (descriptor.endsWith(".*") && `${event}.`.startsWith(descriptor.slice(0, -1)));
+}
+
 /**
  * Returns the transitions that XState tries for an event in one active leaf state, in its order: inner states first, and in each state
  * the exact event before wildcards, longest first. An empty `event` selects eventless transitions.
  */
 export function candidatesOf({ transitions }: ChartDefinition, leaf: string, event: string): ChartTransition[] {
-  const matches = (descriptor: string): boolean =>
-    descriptor === event ||
-    (event !== "" &&
-      (descriptor === "*" || (descriptor.endsWith(".*") && `${event}.`.startsWith(descriptor.slice(0, -1)))));
   const rank = ({ eventType }: ChartTransition): number => (eventType === event ? 2 ** 30 : eventType.length);
   return transitions
-    .filter(({ source, eventType }) => matches(eventType) && (source === "" || `${leaf}.`.startsWith(`${source}.`)))
+    .filter(
+      ({ source, eventType }) =>
+        matchesDescriptor(eventType, event) && (source === "" || `${leaf}.`.startsWith(`${source}.`)),
+    )
     .sort((a, b) => b.source.length - a.source.length || rank(b) - rank(a));
 }
 

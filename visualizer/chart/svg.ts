@@ -11,13 +11,16 @@ export interface SvgMarks {
   readonly tokens?: Readonly<Record<string, readonly string[]>>;
   /** Transition ids to mark as just taken. */
   readonly last?: readonly string[];
-  /** How often each transition was taken and each state entered: 0 stands out, more is warmer. */
-  readonly heat?: {
-    readonly transitions: Readonly<Record<string, number>>;
-    readonly states: Readonly<Record<string, number>>;
-  };
+  readonly heat?: SvgHeat;
   /** The address that a click on a state opens, by the path of the state. */
   readonly links?: ReadonlyMap<string, string>;
+}
+
+/** The styles and the classes of `svgHeat`, which the page's script does without. */
+export interface SvgHeat {
+  readonly style: string;
+  ofTransitions(ids: readonly string[]): string;
+  ofState(path: string): string;
 }
 
 const style = `
@@ -31,26 +34,11 @@ svg{font:12px ui-monospace,SFMono-Regular,Menlo,Consolas,"DejaVu Sans Mono",mono
 .last .edge{stroke:#c8480a;stroke-width:2.5}.last .head{fill:#c8480a}.last .label{fill:#ffeddf;stroke:#c8480a}
 .chip{fill:none;stroke:#8590a2;stroke-dasharray:2 3}.token{fill:#171c26}.tokentext{fill:#fff;font-weight:700}`;
 
-/** Only where heat is shown: other pictures stay as they are. */
-const heatStyle = `
-.h0 .edge,.h0 .box{stroke:#c92a2a;stroke-width:2.5;stroke-dasharray:3 3}.h0 .head{fill:#c92a2a}.h0 .label{fill:#ffe3e3;stroke:#c92a2a}
-.h1 .edge{stroke:#74a9d8}.h2 .edge{stroke:#3d85c6;stroke-width:2}.h3 .edge{stroke:#1c5f9e;stroke-width:2.8}.h4 .edge{stroke:#0b3a6b;stroke-width:3.6}
-.h1 .box{fill:#f3f8fd}.h2 .box{fill:#e3effa}.h3 .box{fill:#cfe3f6}.h4 .box{fill:#b9d5f0}`;
-
-/** How warm a count is beside the highest: h0 (never) to h4; empty without heat. */
-function heatOf(counts: Readonly<Record<string, number>> | undefined, names: readonly string[]): string {
-  if (counts === undefined) return "";
-  const count = names.reduce((sum, name) => sum + (counts[name] ?? 0), 0);
-  const most = Math.max(1, ...Object.values(counts));
-  const level = count === 0 ? 0 : 1 + Math.min(3, Math.floor((4 * Math.log2(1 + count)) / Math.log2(2 + most)));
-  return ` h${level}`;
-}
-
 export function chartSvg(drawing: Drawing, marks: SvgMarks = {}): string {
   return (
     `<svg xmlns="http://www.w3.org/2000/svg" width="${drawing.width}" height="${drawing.height}" ` +
     `viewBox="0 0 ${drawing.width} ${drawing.height}" role="img" aria-label="${escape(drawing.machine)} statechart">` +
-    `<style>${style}${marks.heat === undefined ? "" : heatStyle}</style>${shapesSvg(drawing, marks)}</svg>\n`
+    `<style>${style}${marks.heat?.style ?? ""}</style>${shapesSvg(drawing, marks)}</svg>\n`
   );
 }
 
@@ -62,10 +50,12 @@ export function shapesSvg(drawing: Drawing, marks: SvgMarks): string {
   const edges = (paint: typeof edgeSvg): string[] =>
     drawing.edges.map((edge) => {
       const isLast = edge.transitions.some((id) => last.has(id));
-      return paint(edge, isLast, heatOf(heat?.transitions, edge.transitions));
+      return paint(edge, isLast, heat?.ofTransitions(edge.transitions) ?? "");
     });
   return [
-    ...drawing.boxes.map((box) => linked(boxSvg(box, tokens, heat?.states), marks.links?.get(box.path))),
+    ...drawing.boxes.map((box) =>
+      linked(boxSvg(box, tokens, heat?.ofState(box.path) ?? ""), marks.links?.get(box.path)),
+    ),
     ...drawing.chips.map(
       ({ x, y, width, height, lines, title }) =>
         `<g transform="translate(${x} ${y})">${title === undefined ? "" : `<title>${escape(title)}</title>`}<rect class="chip" width="${width}" height="${height}" rx="13"/>${lines.map(lineSvg).join("")}</g>`,
@@ -80,11 +70,7 @@ function linked(svg: string, address: string | undefined): string {
   return `<a href="${escape(address)}">${svg.replace('<text class="title"', '$& text-decoration="underline"')}</a>`;
 }
 
-function boxSvg(
-  box: Box,
-  tokens: readonly (readonly [string, readonly string[]])[],
-  heat: Readonly<Record<string, number>> | undefined,
-): string {
+function boxSvg(box: Box, tokens: readonly (readonly [string, readonly string[]])[], heat: string): string {
   const here = tokens.filter(([, paths]) => paths.some((path) => isWithin(path, box.path))).map(([name]) => name);
   const seats = seatsOf(box, box.depth === 0 ? here.filter((name) => name !== "") : []).map(
     ({ x, text }) =>
@@ -93,7 +79,7 @@ function boxSvg(
   );
   const { width, height } = box;
   return (
-    `<g class="${here.length > 0 ? "on" : ""}${heatOf(heat, [box.path])}" data-state="${escape(box.path)}" transform="translate(${box.x} ${box.y})">` +
+    `<g class="${here.length > 0 ? "on" : ""}${heat}" data-state="${escape(box.path)}" transform="translate(${box.x} ${box.y})">` +
     `<title>${escape(box.title)}</title><rect class="box ${box.children}${box.isRegion ? " region" : ""}" width="${width}" height="${height}" rx="8"/>` +
     (box.type === "final"
       ? `<rect class="box inner" x="3" y="3" width="${width - 6}" height="${height - 6}" rx="5"/>`

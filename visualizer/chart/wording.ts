@@ -32,15 +32,21 @@ export function worded(definition: ChartDefinition, maxLength = maxGuardLength):
     // The order of one guard and its `else` needs no numbers.
     const isRanked = one.guard !== "" && (guarded.get(keyOf(one)) ?? 0) > 1;
     const guard = `${isRanked ? `${rank}: ` : ""}${shorten(one.guard, maxLength)}`;
-    const label = labelOf(definition, one);
+    const plain = labelOf(definition, one);
+    const mark = restartsSource(one) ? " (reenter)" : "";
     const isDelayed = one.eventType.startsWith("xstate.after.");
     return {
       ...one,
-      label,
+      label: plain + mark,
       shownGuard: guard,
-      ...(isDelayed && !one.ignored && { shownLabel: withLargestUnit(label) }),
+      ...(isDelayed && !one.ignored && { shownLabel: withLargestUnit(plain) + mark }),
     };
   });
+}
+
+/** Whether a transition restarts the timers and actors of a state that its arrow does not leave. */
+function restartsSource({ reenter, source, targets }: ChartTransition): boolean {
+  return reenter && targets.some((target) => source === "" || `${target}.`.startsWith(`${source}.`));
 }
 
 function withLargestUnit(label: string): string {

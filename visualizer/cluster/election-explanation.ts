@@ -2,7 +2,8 @@
 import { Causes, isMessageRecord } from "./causes.ts";
 import { groupOf, isAbdication, isElection, isMove, placeOf } from "../history/active-state.ts";
 import type { ChartTransition } from "../chart/definition.ts";
-import type { StreamEntry, LogEntry } from "../history/stream.ts";
+import type { StreamEntry, LogEntry, NodeEntry } from "../history/stream.ts";
+import { causeOfEnd } from "./leadership-end.ts";
 import { reasonFor } from "./transition-reasons.ts";
 
 export interface ExplanationLine {
@@ -74,14 +75,20 @@ export function explainElection(
           election,
           way[0] ?? election,
         );
+  const cause = old === "" ? undefined : causeOfEnd(old, election, before, before, since);
   const lines: ExplanationLine[] = [
+    ...(cause === undefined ? [] : [{ entry: cause.note, part: "end", text: cause.sentence } as const]),
     ...ends.map((entry): ExplanationLine => ({ entry, part: "end", text: describeEnd(entry, old, find) })),
-    ...[...way, election].map((entry, at): ExplanationLine => ({
-      entry,
-      part: entry === election ? "lead" : "way",
-      text: describeStep(entry, causes, find),
-      ...(at > 0 && { durationMs: entry.record.at - (way[at - 1] as LogEntry).record.at }),
-    })),
+    ...[...way, election].map((entry, at): ExplanationLine => {
+      const previous = way[at - 1]?.record;
+      const hasGap = previous !== undefined && placeOf(previous.after) !== placeOf(entry.record.before);
+      return {
+        entry,
+        part: entry === election ? "lead" : "way",
+        text: `${hasGap ? "Some steps are missing here. " : ""}${describeStep(entry, causes, find)}`,
+        ...(previous !== undefined && !hasGap && { durationMs: entry.record.at - previous.at }),
+      };
+    }),
   ];
   const { node, context } = election.record;
   const epoch = context["epoch"];
@@ -112,7 +119,7 @@ function previouslyFollowed(start: LogEntry | undefined, causes: Causes): string
 }
 
 /**
- * Returns the entries that explain why the previous leadership ended: a command from the page, a follower that misses the
+ * Returns the signs that the previous leadership ended: a follower that misses the
  * leader, the peer leaving `leading`, or its node going silent. If a node restarts quickly, the restart is the only trace of its crash.
  */
 function leadershipEnd(
@@ -121,15 +128,8 @@ function leadershipEnd(
   since: readonly StreamEntry[],
   election: LogEntry,
   start: LogEntry,
-): StreamEntry[] {
-  const command = since.findLast(
-    (entry) =>
-      entry.what === "note" &&
-      entry.kind === "command" &&
-      entry.serial < election.serial &&
-      entry.text.split(/[ ,:]+/).includes(old),
-  );
-  const signs = since.filter((entry) => {
+): (LogEntry | NodeEntry)[] {
+  const signs = since.filter((entry): entry is LogEntry | NodeEntry => {
     // If the same node was re-elected, entries after that election belong to its new term.
     if (old === election.record.node && entry.serial > election.serial) return false;
     if (entry.what === "node")
@@ -148,7 +148,7 @@ function leadershipEnd(
   // A leader that stood still learns of its end afterwards, and what it then reports is only a consequence.
   const isCause =
     own?.what !== "record" || (own.record.data["reason"] === undefined && (missed?.record.at ?? 0) <= own.record.at);
-  return [command, isCause ? missed : undefined, own].filter((entry) => entry !== undefined);
+  return [isCause ? missed : undefined, own].filter((entry) => entry !== undefined);
 }
 
 /** Returns the first move by which a follower gave up a silent leader, around the candidate's first move. */
@@ -192,16 +192,12 @@ function candidateMoves(election: LogEntry, before: readonly StreamEntry[], sinc
   return moves.slice(Math.max(0, start));
 }
 
-function describeEnd(entry: StreamEntry, old: string, find: FindTransition): string {
+function describeEnd(entry: LogEntry | NodeEntry, old: string, find: FindTransition): string {
   switch (entry.what) {
-    case "note":
-      return `${entry.text}, by the controls of this page.`;
     case "node":
       return entry.node.state === "gone"
         ? `${entry.node.node}, which led, fell silent: it was stopped, killed or cut off.`
         : `${entry.node.node}, which led, ended and was started again.`;
-    case "gap":
-      return "Records are missing here.";
     case "record": {
       const { record } = entry;
       if (record.node !== old)

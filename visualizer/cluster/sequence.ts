@@ -291,8 +291,8 @@ function messageLabel(kind: string, { data }: LogEntry["record"]): string {
   return typeof epoch === "number" && epoch > 0 ? `${kind} (epoch ${epoch})` : kind;
 }
 
-/** Whether a row belongs to an ensemble; messages of nobody's and what is no record belong to all. */
-export function isOfGroup(entry: StreamEntry, own: string, group: string): boolean {
-  if (entry.what !== "record" || group === "") return true;
-  return own === "" ? entry.record.machine === "messages" : own === group;
+/** Whether a row belongs to one of these ensembles; messages of nobody's and what is no record belong to all. */
+export function isOfGroup(entry: StreamEntry, own: string, groups: readonly string[]): boolean {
+  if (entry.what !== "record" || groups.includes("")) return true;
+  return own === "" ? entry.record.machine === "messages" : groups.includes(own);
 }

@@ -41,7 +41,7 @@ const reasons: Readonly<Record<string, string>> = {
   repairComplete: "it had finished checking its stored data",
   stepDown: "it was asked to step down",
   stop: "its node had stopped it",
-  timeout: "no quorum answered in time",
+  timeout: "too few members had agreed or could be reached",
   treeCorrupted: "it had found damage in its stored data",
 };
 

@@ -3,6 +3,7 @@ import { nodeOf } from "#protocol/identifiers";
 import { grouped } from "../chart/boxes.ts";
 import { groupOf, messageMachine, ownerOf, placeOf } from "../history/active-state.ts";
 import type { LogEntry, TimelineMark } from "../history/stream.ts";
+import { entryOf } from "../history/world.ts";
 import { copiedKeys, countText, type Episode, type Run, runsOf, textsIn, tookText } from "./episode.ts";
 import { peerEpisodes } from "./peer-episodes.ts";
 import { putEpisodes } from "./put-episode.ts";
@@ -25,12 +26,12 @@ export function findEpisodes(
   const actorsOf = (machine: string): LogEntry[][] => [
     ...grouped(byMachine.get(machine) ?? [], ({ record }) => `${record.actor} ${record.boot}`).values(),
   ];
-  const commands = marks.filter(({ kind }) => kind === "command");
+  const notes = marks.filter(({ kind }) => kind === "command" || kind === "faults").flatMap(entryOf);
   const ensembles = grouped(byMachine.get("peer") ?? [], ({ record }) => groupOf(record.actor));
   const ofManagers = actorsOf("manager").flatMap(managerEpisodes);
   const joinedBoots = new Set(ofManagers.filter(({ kind }) => kind === "join").map(({ end }) => end.record.boot));
   return [
-    ...[...ensembles.values()].flatMap((own) => peerEpisodes(own, commands)),
+    ...[...ensembles.values()].flatMap((own) => peerEpisodes(own, notes)),
     ...ofManagers,
     ...putEpisodes(byMachine.get(messageMachine) ?? [], marks, membersOf),
     ...actorsOf("exchange").flatMap((own) => exchangeEpisodes(own, joinedBoots)),

@@ -1,11 +1,19 @@
 /** An exchange is over before anybody looks, so the live chart shows where the last one of each node has ended. */
 import { groupOf, placeOf } from "../history/active-state.ts";
 import type { ActorNow, LogEntry } from "../history/stream.ts";
+import { copiedKeys } from "./episode.ts";
 
 export interface LastRun extends ActorNow {
   readonly lastStep: LogEntry;
   /** The ids of the transitions that it has taken. */
   readonly taken: readonly string[];
+}
+
+/** Returns the last step of the newest exchange that has fetched keys. An empty one usually follows a repair. */
+export function lastRepair(moves: readonly LogEntry[], ensemble: string): LogEntry | undefined {
+  return moves.findLast(
+    (entry) => entry.record.machine === "exchange" && groupOf(entry.record.actor) === ensemble && copiedKeys(entry) > 0,
+  );
 }
 
 /** Returns the last exchange of each replica of an ensemble, newest first. @param moves milestones, oldest first. */

@@ -3,7 +3,8 @@ import { nodeOf } from "#protocol/identifiers";
 import { grouped } from "../chart/boxes.ts";
 import { groupOf, isAbdication, isElection, isMove, placeOf, viewsOf } from "../history/active-state.ts";
 import { membersStageOf } from "../history/milestones.ts";
-import type { LogEntry, TimelineMark } from "../history/stream.ts";
+import { causeOfEnd } from "../cluster/leadership-end.ts";
+import type { LogEntry, StreamEntry } from "../history/stream.ts";
 import { type Episode, type Run, runsOf, textsIn, tookText } from "./episode.ts";
 
 /** Nodes publish in batches, so the steps of voters can arrive this long after the winner's. */
@@ -17,8 +18,8 @@ const from = ({ record }: LogEntry): string => placeOf(record.before);
 const to = ({ record }: LogEntry): string => placeOf(record.after);
 const epochOf = ({ record }: LogEntry): number => Number(record.context["epoch"]);
 
-/** @param commands what was done with the page's controls. */
-export function peerEpisodes(entries: readonly LogEntry[], commands: readonly TimelineMark[]): Episode[] {
+/** @param notes the commands of the page's controls, and the faults. */
+export function peerEpisodes(entries: readonly LogEntry[], notes: readonly StreamEntry[]): Episode[] {
   const moves = entries.filter(({ record }) => record.kind === "step" && isMove(record));
   const untold = new Map<string, readonly LogEntry[]>(grouped(moves, ({ record }) => record.actor));
   const episodes: Episode[] = [];
@@ -33,13 +34,8 @@ export function peerEpisodes(entries: readonly LogEntry[], commands: readonly Ti
       untold.set(actor, own.slice(own.indexOf(last) + 1));
       return way;
     });
-    // A fault that was healed before the election began has not caused it.
-    const healed = commands.findLast(({ serial, text }) => serial < start.serial && text.endsWith("were healed"));
-    const recent = commands.filter(
-      ({ serial, time }) =>
-        serial > Math.max(since, healed?.serial ?? 0) && serial < end.serial && time > start.time - maxCauseMs,
-    );
-    episodes.push(electionOf({ start, end, steps }, formerLeaderOf(start, moves), recent));
+    const old = formerLeaderOf(start, moves);
+    episodes.push(electionOf({ start, end, steps }, old, causeOfEnd(old, end, moves, notes, since)?.fate));
     since = end.serial;
   }
   return [...episodes, ...[...untold.values()].flatMap(returnsIn), ...memberChangesIn(entries)];
@@ -78,10 +74,10 @@ function formerLeaderOf(start: LogEntry, moves: readonly LogEntry[]): string {
   return leader === node ? "" : leader;
 }
 
-function electionOf(run: Run, old: string, commands: readonly TimelineMark[]): Episode {
+function electionOf(run: Run, old: string, fate: string | undefined): Episode {
   const { end, steps } = run;
   const { node, actor } = end.record;
-  const cause = old === "" ? "Nobody led" : `${old} ${fateOf(old, steps, commands)}`;
+  const cause = old === "" ? "Nobody led" : `${old} ${fate ?? fateOf(old, steps)}`;
   const result = old === node ? "was elected again" : `${node} was elected`;
   return {
     kind: "election",
@@ -93,11 +89,8 @@ function electionOf(run: Run, old: string, commands: readonly TimelineMark[]): E
   };
 }
 
-function fateOf(old: string, steps: readonly LogEntry[], commands: readonly TimelineMark[]): string {
+function fateOf(old: string, steps: readonly LogEntry[]): string {
   const own = steps.find(({ record }) => record.node === old && isAbdication(record))?.record;
-  const command = commands.findLast(({ text }) => text.split(/[ ,:]+/).includes(old))?.text ?? "";
-  const [, done] = /^(?:\S+ was|network: .*) (killed|paused|restarted|wiped|cut off)/.exec(command) ?? [];
-  if (done !== undefined) return `was ${done}`;
   if (own?.event === "stepDown" || steps.some(({ record }) => record.event === "handover")) return "stepped down";
   if (own === undefined) return steps.some(({ record }) => record.node === old) ? "no longer led" : "stopped answering";
   return own.event === "timeout" || own.event === "leaseLost" ? "lost its majority" : "stopped leading";

@@ -7,6 +7,8 @@ export const messageMachine = "messages";
 export const locksMachine = "locks";
 /** A status record of the actor `leaders:<node>` has that node's `LeaderChange`s in `context.changes`. */
 export const leaderChangesPrefix = "leaders:";
+/** A status record of the actor `members:<node>` has the ensembles and the removed nodes of its cluster state. */
+export const membersPrefix = "members:";
 
 /** Returns the distinct top-level states of these state paths: one, or one per region if the root is parallel. */
 export function boxesOf(paths: readonly string[]): readonly string[] {

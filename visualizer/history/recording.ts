@@ -13,7 +13,14 @@ import { isChartList } from "../application/application-frames.ts";
 import { chartDefinition } from "../chart/definition.ts";
 import { LiveState } from "../server/live-state.ts";
 import { releasedCharts } from "../released-charts/releases.ts";
-import { type Definitions, type Delta, type HelloFrame, type SnapshotFrame, streamVersion } from "./stream.ts";
+import {
+  type Definitions,
+  type Delta,
+  type HelloFrame,
+  simulatedCluster,
+  type SnapshotFrame,
+  streamVersion,
+} from "./stream.ts";
 
 export interface Recording {
   readonly live: LiveState;
@@ -39,11 +46,21 @@ export async function readRecording(
   const live = new LiveState(maxEntries);
   const reader = new RecordingReader(live, await readViolations(path));
   let count = 0;
+  // A line that is not JSON is a fault, unless it is the last of a file whose writer was interrupted.
+  let broken: unknown;
   try {
     for await (const line of createInterface({ input: open(path), crlfDelay: Infinity })) {
-      count += 1;
-      if (line.trim() !== "") reader.take(JSON.parse(line.trim()) as unknown);
+      if (broken !== undefined && line.trim() !== "") throw broken as Error;
+      if (broken === undefined) count += 1;
+      try {
+        if (line.trim() !== "") reader.take(JSON.parse(line.trim()) as unknown);
+      } catch (error) {
+        if (!(error instanceof SyntaxError) || live.serial === 0 || !line.startsWith("{")) throw error;
+        broken = error;
+      }
     }
+    const { entries } = live.retention.tail(1);
+    if (broken !== undefined) live.note("command", `the file is cut off in line ${count}`, entries.at(-1)?.time ?? 0);
   } catch (cause) {
     if (cause instanceof QuorateError) throw cause;
     const where = count === 0 ? "" : `, line ${count}`;
@@ -132,12 +149,13 @@ class RecordingReader {
     for (const violation of this.#violations) this.#violation(violation);
     return {
       live: this.#live,
-      cluster: this.#hello?.cluster ?? "recording",
+      cluster: this.#hello?.cluster ?? simulatedCluster,
       definitions: this.#definitions ?? (await earlierCharts(this.#named)),
     };
   }
 
   #frame(frame: HelloFrame | Definitions | SnapshotFrame | Delta): void {
+    if (this.#hello === null && frame.type !== "hello") throw new Error("it does not begin like a recording");
     switch (frame.type) {
       case "hello":
         if (frame.version !== streamVersion)

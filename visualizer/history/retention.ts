@@ -77,6 +77,7 @@ export class Retention {
     for (const node of base.nodes) this.#world.nodes.set(node.node, node);
     for (const actor of base.actors) this.#world.actors.set(actor.actor, actor);
     this.#world.faults = base.faults;
+    this.#world.remembered = base.remembered ?? [];
     this.#openBase = this.#world.data();
   }
 
@@ -124,6 +125,13 @@ export class Retention {
       if (found !== undefined) return found.serial;
     }
     return 0;
+  }
+
+  /** The blocks that have entries after a serial, newest first. */
+  *newestAfter(serial: number): Generator<{ readonly base: WorldData; readonly entries: readonly StreamEntry[] }> {
+    const blocks = this.#blocks.filter(({ last }) => last > serial).reverse();
+    yield { base: this.#openBase, entries: [...this.#open] };
+    for (const block of blocks) yield { base: block.base, entries: unseal(block) };
   }
 
   /** Block by block, oldest first: a recording. */

@@ -11,10 +11,13 @@ import type { Faults } from "../cluster/faults.ts";
 
 export const streamVersion = 2;
 
-/** WebSocket close codes with a meaning of their own. */
+/** What the page calls the cluster in a recording of the simulator. */
+export const simulatedCluster = "recording";
+
 /** The command with which the page asks for the verdict on the cluster. */
 export const healthCommand = "cluster.health";
 
+/** WebSocket close codes with a meaning of their own. */
 export const closeCodes = { tooManyPages: 4001, malformed: 4003 } as const;
 
 /** Whether the inspector itself reaches the cluster. */
@@ -110,6 +113,8 @@ export interface WorldData {
   readonly actors: readonly ActorNow[];
   /** Absent until `quorate up` has reported a fault. */
   readonly faults?: Faults;
+  /** The last reports of silent nodes on the cluster's members and elections. Absent up to release 0.9.0. */
+  readonly remembered?: readonly ActorNow[];
 }
 
 /** A moment worth finding again on the timeline. */
@@ -239,6 +244,18 @@ export interface Window {
   readonly entries: readonly StreamEntry[];
 }
 
+/** The answer to `AskSearch`. */
+export interface Found {
+  readonly type: "search";
+  readonly id: number;
+  /** The last entry that was searched. */
+  readonly serial: number;
+  /** The newest matches, oldest first. */
+  readonly entries: readonly StreamEntry[];
+  /** Whether older matches were left out. */
+  readonly isCut: boolean;
+}
+
 /** How often each thing of each machine was seen since the inspector began to watch. */
 export interface CountsFrame {
   readonly type: "counts";
@@ -279,7 +296,7 @@ export interface Opening {
 }
 
 export type ServerFrame =
-  HelloFrame | Definitions | SnapshotFrame | Delta | Alive | Window | CountsFrame | DoneFrame | Layout;
+  HelloFrame | Definitions | SnapshotFrame | Delta | Alive | Window | Found | CountsFrame | DoneFrame | Layout;
 
 // ------------------------------------------------------------------------------------------------- from page to server
 
@@ -289,6 +306,22 @@ export interface AskWindow {
   readonly id: number;
   readonly serial?: number;
   readonly at?: { readonly node: string; readonly boot: string; readonly n: number };
+}
+
+/** The entries after a serial that a pane lists, of all that the server holds. */
+export interface AskSearch {
+  readonly type: "search";
+  readonly id: number;
+  readonly query: LineQuery;
+  readonly after: number;
+}
+
+export interface LineQuery {
+  readonly filter: string;
+  /** `moves` and `steps` are lines of the log, and the others the material of the sequence. */
+  readonly lists: "moves" | "steps" | "messages" | "heartbeats";
+  /** The log beside a cluster's chart has only the lines of that machine and of one owner. */
+  readonly chart?: { readonly machine: string; readonly group: string };
 }
 
 export interface AskCounts {
@@ -313,7 +346,14 @@ export interface AskLayout {
   readonly view: ChartView;
 }
 
+/** A chart as Mermaid text, which is the result of a `DoneFrame`. */
+export interface AskMermaid {
+  readonly type: "mermaid";
+  readonly id: number;
+  readonly machine: string;
+}
+
 /** What a page may send at once: a put of a small value. */
 export const maxPageFrameBytes = 8192;
 
-export type PageFrame = AskLayout | AskWindow | AskCounts | CommandFrame;
+export type PageFrame = AskLayout | AskMermaid | AskWindow | AskSearch | AskCounts | CommandFrame;

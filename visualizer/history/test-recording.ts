@@ -28,7 +28,7 @@ export function testRecording(plan: SearchedPlan, { taken, visited, uncovered, n
     tests: {
       list,
       counts: { transitions: taken, states: visited, cells: cellsOf(list) },
-      missing: uncovered.map(({ id, reason }) => ({ id, reason: named(reason) })),
+      missing: uncovered.map(({ id, reason }) => ({ id: named(id), reason: named(reason) })),
     },
   };
   return `${JSON.stringify(hello)}\n${JSON.stringify(definitions)}\n`;

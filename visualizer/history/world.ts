@@ -1,15 +1,26 @@
 /** The world at one moment, and how an entry changes it: the one place that folds entries. Shared by the server and the page. */
-import { groupOf, isElection, isMove, messageMachine } from "./active-state.ts";
+import {
+  groupOf,
+  isElection,
+  isMove,
+  leaderChangesPrefix,
+  locksMachine,
+  membersPrefix,
+  messageMachine,
+} from "./active-state.ts";
 import type { ActorNow, StreamEntry, LogEntry, TimelineMark, NodeNow, NoteEntry, WorldData } from "./stream.ts";
 import type { Faults } from "../cluster/faults.ts";
 import { isTask } from "../application/task-chart.ts";
 
 const maxActors = 4096;
+const maxRemembered = 32;
 
 export class InspectedState {
   readonly nodes: Map<string, NodeNow>;
   readonly actors: Map<string, ActorNow>;
   faults: Faults | undefined;
+  /** What silent nodes have last reported. It is old, and stands in only where no node answers. */
+  remembered: readonly ActorNow[];
   /** This flag saves a full world without tasks a search at each record. */
   #mayHaveTasks = true;
 
@@ -17,11 +28,17 @@ export class InspectedState {
     this.nodes = new Map(data.nodes.map((node) => [node.node, node]));
     this.actors = new Map(data.actors.map((actor) => [actor.actor, actor]));
     this.faults = data.faults;
+    this.remembered = data.remembered ?? [];
   }
 
   data(): WorldData {
-    const { faults } = this;
-    return { nodes: [...this.nodes.values()], actors: [...this.actors.values()], ...(faults && { faults }) };
+    const { faults, remembered } = this;
+    return {
+      nodes: [...this.nodes.values()],
+      actors: [...this.actors.values()],
+      ...(faults && { faults }),
+      ...(remembered.length > 0 && { remembered }),
+    };
   }
 
   copy(): InspectedState {
@@ -43,7 +60,7 @@ export class InspectedState {
   #takeNote({ faults, kind }: NoteEntry): void {
     this.faults = faults ?? this.faults;
     if (kind !== "lapse") return;
-    this.actors.clear();
+    for (const actor of this.actors.values()) this.#forget(actor);
     for (const [name, { state }] of this.nodes) if (state === "live") this.nodes.delete(name);
   }
 
@@ -51,8 +68,20 @@ export class InspectedState {
     const before = this.nodes.get(node.node);
     this.nodes.set(node.node, node);
     if (node.state === "gone" || before?.boot !== node.boot) {
-      for (const [name, actor] of this.actors) if (actor.node === node.node) this.actors.delete(name);
+      for (const actor of this.actors.values()) if (actor.node === node.node) this.#forget(actor);
     }
+  }
+
+  /** Of the reports on members, only that of the last node to fall silent is kept. */
+  #forget(one: ActorNow): void {
+    this.actors.delete(one.actor);
+    const kind = one.actor.startsWith(membersPrefix) ? membersPrefix : one.actor;
+    if (one.machine !== locksMachine || Object.keys(one.context).length === 0) return;
+    if (kind === membersPrefix || kind.startsWith(leaderChangesPrefix))
+      this.remembered = [
+        ...this.remembered.filter(({ actor }) => (kind === membersPrefix ? !actor.startsWith(kind) : actor !== kind)),
+        one,
+      ].slice(-maxRemembered);
   }
 
   #takeRecord(entry: LogEntry): void {
@@ -118,8 +147,9 @@ export function markOf(entry: StreamEntry): TimelineMark | null {
 }
 
 /** The entry of a mark, as far as a mark tells; none for those whose entries are moves. */
-export function entryOf({ serial, time, kind, text }: TimelineMark): StreamEntry[] {
-  if (kind === "command" || kind === "violation") return [{ serial, time, what: "note", kind, text }];
+export function entryOf({ serial, time, kind, text, faults }: TimelineMark): StreamEntry[] {
+  if (kind === "command" || kind === "violation" || kind === "faults")
+    return [{ serial, time, what: "note", kind, text, ...(faults && { faults }) }];
   const [, node, state] = (kind === "node" ? /^(\S+) is (gone|live)$/.exec(text) : null) ?? [];
   return node === undefined
     ? []

@@ -14,12 +14,25 @@ import { GridPane } from "./cluster/grid-pane.tsx";
 import { KeysPane } from "./store/keys-pane.tsx";
 import { LockList } from "./store/lock-list.tsx";
 import { LogPane } from "./history/log-pane.tsx";
-import { hello, isCutOff, isLive, hasNoNodes, link, nodeCondition, nodes, phase, world } from "./state/model.ts";
+import {
+  hello,
+  isCutOff,
+  isLive,
+  isSettled,
+  link,
+  nodeCondition,
+  nodes,
+  pastProblem,
+  phase,
+  presentFaults,
+  world,
+} from "./state/model.ts";
 import { nodeNames } from "./state/members.ts";
 import { actors, chart, chosenActor, cluster, hasOtherOwner, isProgram } from "./state/selection.ts";
 import { PeerList } from "./cluster/peer-list.tsx";
 import { PlacementPanes } from "./cluster/placement-panes.tsx";
-import { go, route, type PageView, views } from "./state/route.ts";
+import { type PageView, views } from "../history/address.ts";
+import { go, route } from "./state/route.ts";
 import { SequencePane } from "./history/sequence-pane.tsx";
 import { tests } from "./application/tests.ts";
 import { TestsPane } from "./application/tests-pane.tsx";
@@ -374,8 +387,8 @@ function Connection() {
 
 /** Shows the current problem and its remedy, if there is one. */
 function Notice() {
-  const text = noticeText();
-  return text === null ? null : (
+  const text = noticeText() ?? pastProblem.value;
+  return text === "" ? null : (
     <p class="notice" role="alert" data-notice>
       {text}
     </p>
@@ -403,9 +416,14 @@ function noticeText(): string | null {
     return "No actor is connected. This is the last state that the application sent.";
   if (hello.value.mode === "recording" || isProgram.value) return null;
   if (link.value !== "connected") {
-    return "The inspector has lost its connection to NATS and reconnects by itself. Until then all nodes appear as gone, though they may still run. Check that nats-server runs.";
+    return "The inspector has lost its connection to NATS, so the state of the nodes is not known. If quorate up or npm start has started nats-server, stop that command and start it again, which keeps the data. Otherwise the inspector reconnects when the server is back.";
   }
   const live = [...nodes.value.values()].filter((node) => node.state === "live");
-  if (live.length > 0 || !hasNoNodes.value) return null;
-  return `No node of cluster "${cluster.value}" answers. Start one (quorate up, or quorate node --cluster ${cluster.value}) on the same NATS server; it appears here by itself.`;
+  if (live.length > 0 || !isSettled.value || !isLive.value) return null;
+  const remedy =
+    presentFaults.value.dead.length + presentFaults.value.paused.length > 0
+      ? 'Press "Heal everything" under Cluster.'
+      : `Start one (quorate up, or quorate node --cluster ${cluster.value}) on the same NATS server; it appears here by itself.`;
+  const age = nodeNames.value.length > 0 ? " The ensembles and elections shown are the last known ones." : "";
+  return `No node of cluster "${cluster.value}" answers. ${remedy}${age}`;
 }

@@ -1,4 +1,5 @@
 import "./browser-check.ts";
+import "./widgets/interaction.ts";
 import "./widgets/visible-text.ts";
 import { render } from "preact";
 import { App } from "./app.tsx";

@@ -20,5 +20,7 @@ export default defineConfig({
     target: "es2022",
     modulePreload: { polyfill: false },
     assetsInlineLimit: 0,
+    // The licences of the bundled packages require their notices to go with their code.
+    license: { fileName: "THIRD-PARTY-LICENSES.md" },
   },
 });

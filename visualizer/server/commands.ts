@@ -5,7 +5,7 @@
 import type { Json } from "#protocol/trace";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
-import type { CommandFrame, NoteDetails, PageFrame } from "../history/stream.ts";
+import type { CommandFrame, LineQuery, NoteDetails, PageFrame } from "../history/stream.ts";
 import { type ChartView, nearestAspect, roomOf } from "../chart/drawing.ts";
 
 export type CommandArgs = Readonly<Record<string, Json>>;
@@ -83,7 +83,8 @@ function withoutValues(result: Json): Json {
   const { entries } = result as CommandArgs;
   if (Array.isArray(entries)) return { ...(result as CommandArgs), entries: entries.map(withoutValues) };
   if (!("value" in result)) return result;
-  const { value, ...rest } = result as { readonly [key: string]: Json };
+  const { value, ...rest } = result as Record<string, Json>;
+  delete rest["text"];
   const { length } = JSON.stringify(value ?? null);
   return { ...rest, hidden: length === 1 ? "1 character" : `${length} characters` };
 }
@@ -99,9 +100,12 @@ export function readPageFrame(text: string): PageFrame | null {
     return null;
   }
   if (typeof frame !== "object" || frame === null) return null;
-  const { type, id, serial, at, name, args, of, machine, view } = frame as Record<string, unknown>;
+  const { type, id, serial, at, name, args, of, machine, view, query, after } = frame as Record<string, unknown>;
   if (typeof id !== "number" || !Number.isSafeInteger(id)) return null;
   if (type === "counts") return { type, id, of: of === "file" ? of : "here" };
+  if (type === "search")
+    return isQuery(query) && Number.isSafeInteger(after) ? { type, id, query, after: after as number } : null;
+  if (type === "mermaid") return typeof machine === "string" ? { type, id, machine } : null;
   if (type === "layout") {
     const checked = readChartView(view);
     return typeof machine === "string" && checked !== null ? { type, id, machine, view: checked } : null;
@@ -116,6 +120,12 @@ export function readPageFrame(text: string): PageFrame | null {
   if (type !== "command" || typeof name !== "string") return null;
   if (typeof args !== "object" || args === null || Array.isArray(args) || !isShallow(args, maxDepth)) return null;
   return { type, id, name, args: args as CommandArgs };
+}
+
+function isQuery(query: unknown): query is LineQuery {
+  const { filter, lists = "", chart = { machine: "", group: "" } } = (query ?? {}) as Partial<LineQuery>;
+  const texts = [filter, chart?.machine, chart?.group];
+  return ["moves", "steps", "messages", "heartbeats"].includes(lists) && texts.every((one) => typeof one === "string");
 }
 
 /** Returns null if a page has sent something else. */

@@ -91,6 +91,11 @@ export class Hub {
     return () => clock.clearTimer(timer);
   }
 
+  /** Resolves after the process has done its other work. */
+  pause(): Promise<void> {
+    return new Promise((resolve) => this.#options.clock.setTimer(resolve, 0));
+  }
+
   /** Entries that `live` has made, for the pages. */
   add(entries: readonly StreamEntry[]): void {
     if (entries.length === 0) return;
@@ -142,7 +147,7 @@ export class Hub {
   }
 
   /** Answers a page's question. */
-  answer(page: PageLink, frame: Exclude<PageFrame, { type: "layout" }>): void {
+  answer(page: PageLink, frame: Exclude<PageFrame, { type: "layout" | "mermaid" | "search" }>): void {
     const { live, commands, clock, values, counts = {} } = this.#options;
     if (frame.type === "window") return page.sendFrame(this.#window(frame));
     if (frame.type === "counts") {

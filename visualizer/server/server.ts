@@ -21,6 +21,7 @@ import {
 } from "./access.ts";
 import { serveApplication } from "../application/application-socket.ts";
 import { Applications } from "../application/applications.ts";
+import { chartMermaid } from "../chart/mermaid.ts";
 import { visibleText } from "../chart/text.ts";
 import { Charts } from "./charts.ts";
 import type { CountsFile } from "../history/counts-file.ts";
@@ -32,7 +33,17 @@ import { readPageFiles } from "./page-files.ts";
 import { PageLink } from "./page-link.ts";
 import { type Recording, recordingLines } from "../history/recording.ts";
 import { StatelyStream } from "../application/stately.ts";
-import { closeCodes, type HelloFrame, maxPageFrameBytes, type Opening, streamVersion } from "../history/stream.ts";
+import {
+  type AskMermaid,
+  type AskSearch,
+  type DoneFrame,
+  closeCodes,
+  type HelloFrame,
+  maxPageFrameBytes,
+  type Opening,
+  streamVersion,
+} from "../history/stream.ts";
+import { search } from "./search.ts";
 import { ClusterWatcher } from "./watcher.ts";
 import { subjectPatterns } from "./subject-patterns.ts";
 
@@ -308,9 +319,21 @@ function servePage(
   else watcher.addPage(link);
   // A recording has no watcher: somebody has to show that the server lives.
   const pulse = watcher === null ? setPulse(hub, link) : () => {};
+  // A page has a log and a sequence, and each key that is typed into their filter replaces their searches.
+  const searches = new Map<boolean, AskSearch>();
+  const find = async (ask: AskSearch): Promise<void> => {
+    const isLog = ["moves", "steps"].includes(ask.query.lists);
+    searches.set(isLog, ask);
+    const pause = (): Promise<boolean> => hub.pause().then(() => searches.get(isLog) === ask);
+    const isProgram = hello.cluster === "";
+    link.sendFrame(await search(ask, { live: hub.live, charts: charts.definitions.machines, isProgram, pause }));
+  };
   socket.on("message", (data: Buffer, isBinary) => {
     const frame = isBinary ? null : readPageFrame(data.toString());
     if (frame === null) return link.close(closeCodes.malformed, "this is no question of a page");
+    // A recording may hold anything in place of an entry.
+    if (frame.type === "search") return void find(frame).catch(() => link.close(closeCodes.malformed, "no search"));
+    if (frame.type === "mermaid") return link.sendFrame(mermaidOf(charts, frame));
     if (frame.type !== "layout") return hub.answer(link, frame);
     return void charts
       .draw(frame.machine, frame.view)
@@ -318,6 +341,7 @@ function servePage(
   });
   socket.on("close", () => {
     pulse();
+    searches.clear();
     if (watcher === null) hub.removePage(link);
     else watcher.removePage(link);
   });
@@ -325,6 +349,12 @@ function servePage(
   link.sendFrame(charts.definitions);
   // The snapshot is taken when it is sent: whatever comes after it is a delta.
   link.welcome([hub.snapshot()]);
+}
+
+function mermaidOf({ definitions }: Charts, { id, machine }: AskMermaid): DoneFrame {
+  const chart = definitions.machines.find(({ name }) => name === machine);
+  const result = chart === undefined ? null : chartMermaid(chart.definition);
+  return { type: "done", id, ok: result !== null, result, code: "", message: result ? "" : "There is no such chart." };
 }
 
 function setPulse(hub: Hub, link: PageLink): () => void {

@@ -4,6 +4,7 @@ import type { AnyModel, Outcome } from "#coverage/model";
 import { declaredFor, matches } from "#coverage/plan/declared";
 import { usesGuard, type Input, Inputs } from "#coverage/plan/inputs";
 import { isInStep } from "#coverage/freeze";
+import { isDeepStrictEqual, types } from "node:util";
 import { attempt } from "#coverage/infer/recording-proxy";
 import {
   type AnyEvent,
@@ -29,6 +30,8 @@ export interface Move {
   readonly custom?: CustomInput;
   /** The anonymous children that ran before the move, if it concerns one of them. */
   readonly anonymous?: readonly string[];
+  /** What the model's input has sent, because the next version of the model may propose something else, or nothing. */
+  readonly sent?: CustomInput;
 }
 
 export interface CustomInput {
@@ -42,6 +45,8 @@ export interface CustomInput {
 export interface AppliedMove {
   readonly move: Move;
   readonly step: Step;
+  /** The move as the user made it, if an edit of the file has required another form. */
+  readonly original?: Move;
 }
 
 /** A move that the current state offers. `input` is undefined if the move is custom. */
@@ -63,22 +68,36 @@ function anonymousOf(world: World): string[] {
   return anonymousIn(liveChildren(world).map(({ id }) => id));
 }
 
+function withIds(world: World, move: Move): Move {
+  return anonymousIn([move.label]).length > 0 ? { ...move, anonymous: anonymousOf(world) } : move;
+}
+
 /** Returns a move of an earlier run with the ids that its child has in this one. */
-export function inThisRun(world: World, move: Move): Move {
-  const { label, custom, anonymous } = move;
+function inThisRun(world: World, move: Move): Move {
+  const { label, custom, sent, anonymous } = move;
   if (anonymous === undefined) return move;
   const now = anonymousOf(world);
-  const target = custom && { custom: { ...custom, target: renumbered(custom.target, anonymous, now) } };
-  return { ...move, label: renumbered(label, anonymous, now), ...target };
+  const moved = (one: CustomInput): CustomInput => ({ ...one, target: renumbered(one.target, anonymous, now) });
+  const inputs = { ...(custom && { custom: moved(custom) }), ...(sent && { sent: moved(sent) }) };
+  return { ...move, label: renumbered(label, anonymous, now), ...inputs };
+}
+
+/** Returns undefined if JSON would change the value. */
+function exactJson(value: unknown): string | undefined {
+  if (value === undefined) return "";
+  const json = attempt(() => JSON.stringify(value));
+  return json !== undefined && isDeepStrictEqual(JSON.parse(json), value) ? json : undefined;
 }
 
 export class Moves {
+  readonly #model: AnyModel;
   readonly chart: Chart;
   readonly definition: ChartDefinition;
   readonly inputs: Inputs;
   readonly #stepper: Stepper;
 
   constructor(model: AnyModel) {
+    this.#model = model;
     this.definition = chartWithParams(model.machine);
     this.chart = readChart(model.machine);
     this.inputs = new Inputs(this.chart, model);
@@ -156,18 +175,54 @@ export class Moves {
   apply(world: World, move: Move): AppliedMove | undefined {
     const step = this.#step(world, move);
     if (step === undefined) return undefined;
-    return this.#applied(
-      anonymousIn([move.label]).length > 0 ? { ...move, anonymous: anonymousOf(world) } : move,
-      step,
-    );
+    return this.#applied(withIds(world, move), step);
+  }
+
+  /**
+   * Repeats a move of an earlier version of the file, with the payload that it had then.
+   * @returns undefined if its actor does not run, or no timer does.
+   */
+  repeat(world: World, original: Move): AppliedMove | undefined {
+    const { sent, ...move } = inThisRun(world, original);
+    const found = move.custom === undefined ? this.find(world, move.label) : undefined;
+    const offered = found && { ...found, move: { ...found.move, guards: move.guards } };
+    const isSame = (one: OfferedMove): boolean =>
+      isDeepStrictEqual(this.sentBy(world, one.move), sent) || !this.readsPayload(world, one);
+    const next =
+      sent === undefined || (offered && isSame(offered)) ? (offered?.move ?? move) : { ...move, custom: sent };
+    const applied = this.apply(world, next);
+    return applied && { ...applied, original: withIds(world, inThisRun(world, original)) };
+  }
+
+  /** Returns what an input of the model sends, if that is constant and JSON can express it. */
+  sentBy(world: World, { label, custom }: Move): CustomInput | undefined {
+    const input = custom === undefined ? this.inputs.named(world, label) : undefined;
+    if (input === undefined || input.kind === "advance") return custom;
+    if (input.kind === "send") {
+      const cases = this.#model.events?.[input.type] as Readonly<Record<string, unknown>> | undefined;
+      const json = exactJson(cases?.[input.payloadCase] ?? {});
+      return json === undefined ? undefined : { kind: "send", target: input.type, json };
+    }
+    const [[kind, value] = []] = Object.entries(input.outcome) as [string, unknown][];
+    const isPlainError = kind === "error" && types.isNativeError(value) && Object.keys(value).length === 0;
+    const json = exactJson(isPlainError ? value.message : value);
+    return json === undefined || (kind !== "done" && kind !== "error")
+      ? undefined
+      : { kind, target: input.child, json };
   }
 
   /**
    * Finds moves that take a transition. A payload that satisfies the guards is preferred to overriding them.
+   * @param withPayload gives a move the payload that the user has typed. Only the transition's own event may take it.
    * @returns one move, or several if earlier timers must fire first; the failing move if the transition throws; else
    *   none.
    */
-  toTake(world: World, transition: TransitionInfo, answers: Decisions): AppliedMove[] {
+  toTake(
+    world: World,
+    transition: TransitionInfo,
+    answers: Decisions,
+    withPayload?: (offered: OfferedMove) => Move,
+  ): AppliedMove[] {
     const offered = this.offered(world);
     const isTimer = world.timers.some(({ event }) => event.type === transition.event);
     const direct = offered.filter(({ input, move: { custom } }) => {
@@ -176,10 +231,11 @@ export class Moves {
       return isTimer ? input?.kind === "advance" : types.some((type) => matches(transition.event, type));
     });
     // An eventless transition, or one for a raised event, can follow from any move.
-    const candidates = direct.length > 0 || isTimer ? direct : offered;
+    const candidates = direct.length > 0 || isTimer || withPayload !== undefined ? direct : offered;
     let failed: AppliedMove[] = [];
     for (const guards of [answers, this.forcing(world, transition, answers)]) {
-      for (const { move } of candidates) {
+      for (const candidate of candidates) {
+        const move = withPayload?.(candidate) ?? candidate.move;
         const path: AppliedMove[] = [];
         while (path.length < (isTimer ? maxTimers : 1)) {
           const from = path.at(-1)?.step.world ?? world;

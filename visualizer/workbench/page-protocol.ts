@@ -8,15 +8,15 @@ import type { TraceRecord } from "#protocol/trace";
 export const workbenchCommand = "workbench";
 
 export type WorkbenchRequest =
-  /** Takes the first of these transitions that can be taken, with a suitable payload or by overriding guards. */
-  | { readonly type: "transition"; readonly ids: readonly string[] }
+  /** Takes the first of these transitions that can be taken, with `json` or else a suitable payload, or by overriding guards. */
+  | { readonly type: "transition"; readonly ids: readonly string[]; readonly json: string }
   /** Applies an `InputOption`. `json` replaces its proposed payload, unless it is empty. */
   | { readonly type: "input"; readonly label: string; readonly json: string }
   /** Overrides the result of a guard from the next step on. `auto` lets the guard run again. */
   | { readonly type: "guard"; readonly key: string; readonly answer: GuardAnswer }
   /** Discards the steps after this one. The start is step 0. */
   | { readonly type: "back"; readonly step: number }
-  /** Starts again. `json` is the machine's input, or empty for the proposed one. */
+  /** Starts again. `json` is the machine's input, or empty to keep it. */
   | { readonly type: "restart"; readonly json: string }
   | { readonly type: "machine"; readonly name: string }
   | { readonly type: "save" };
@@ -96,6 +96,8 @@ export interface WorkbenchView extends SimulationView {
   readonly links: readonly ChildLink[];
   /** Whether the last click needs a payload, and is carried out when the search has ended. */
   readonly hasWaitingStep: boolean;
+  /** Counts the loads of the file. What the page has said of an earlier one is outdated. */
+  readonly loads: number;
   /** Why the saved file cannot be loaded, with file and line. The previous chart stays in use. */
   readonly loadError: string;
 }

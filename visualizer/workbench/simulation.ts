@@ -2,10 +2,12 @@
 import { type Decisions, leafPaths } from "#coverage/chart";
 import type { AnyModel } from "#coverage/model";
 import { startsOf } from "#coverage/plan/explore";
+import { sendable } from "#coverage/plan/inputs";
 import type { World } from "#coverage/world";
 import { QuorateError } from "#common/errors";
+import { typedEvent } from "../application/drafts.ts";
 import type { GuardAnswer } from "./page-protocol.ts";
-import { type AppliedMove, type CustomInput, inThisRun, type Move, Moves, type OfferedMove } from "./moves.ts";
+import { type AppliedMove, type CustomInput, type Move, Moves, type OfferedMove } from "./moves.ts";
 
 /** What survives a reload of the file. */
 export interface SavedSimulation {
@@ -16,13 +18,9 @@ export interface SavedSimulation {
   readonly answers: Decisions;
   /** The start, followed by the user's moves. */
   readonly moves: readonly Move[];
-  /** The active leaf states at the end of the path. */
-  readonly states: readonly string[];
 }
 
 const maxSteps = 1000;
-/** After a reload, this many state configurations are searched for another path to the previous one. */
-const maxSearched = 300;
 
 function invalid(message: string): QuorateError {
   return new QuorateError("INVALID_ARGUMENT", message);
@@ -45,6 +43,8 @@ export class Simulation {
   /** The start, followed by the user's moves. It is empty if the machine does not start. */
   path: AppliedMove[] = [];
   notice = "";
+  /** The user's later moves, from the first that the edited chart cannot take. The next edit tries them again. */
+  #kept: readonly Move[] = [];
 
   constructor(model: AnyModel, saved: SavedSimulation | null, isProvisional = false) {
     this.model = model;
@@ -69,30 +69,29 @@ export class Simulation {
 
   get saved(): SavedSimulation {
     const { inputJson, answers } = this;
-    return {
-      start: this.proposed?.[0],
-      inputJson,
-      answers,
-      moves: this.path.map(({ move }) => move),
-      states: leafPaths(this.world?.snapshot.value),
-    };
+    const moves = this.path.map(({ move, original }, at) => {
+      const before = this.path[at - 1]?.step.world;
+      const sent = before && move.custom === undefined && this.moves.sentBy(before, move);
+      return original ?? { ...move, ...(sent && { sent }) };
+    });
+    return { start: this.proposed?.[0], inputJson, answers, moves: [...moves, ...this.#kept] };
   }
 
-  /** @throws QuorateError INVALID_ARGUMENT if `json` is neither empty nor JSON. */
+  /** An empty `json` keeps the input. @throws QuorateError INVALID_ARGUMENT if it is neither empty nor JSON. */
   restart(json: string): void {
-    this.inputJson = checkJson(json);
+    this.inputJson = checkJson(json) || this.inputJson;
     this.#start(this.answers);
   }
 
   back(step: number): void {
-    this.path = this.path.slice(0, Math.max(0, step) + 1);
+    if (this.path.length > 0) this.#choose(this.path.slice(0, Math.max(0, step) + 1));
   }
 
   answer(key: string, answer: GuardAnswer): void {
     const others = Object.entries(this.answers).filter(([other]) => other !== key);
     this.answers = Object.fromEntries(answer === "auto" ? others : [...others, [key, answer === "true"]]);
     // Eventless transitions of the initial state have been decided already.
-    if (this.path.length <= 1) this.#start(this.answers);
+    if (this.path.length <= 1 && this.#kept.length === 0) this.#start(this.answers);
   }
 
   /** Whether an input needs the search: the machine reads its payload, and the model has none that works. */
@@ -116,7 +115,7 @@ export class Simulation {
     const offered = this.moves.find(world, label);
     if (offered !== undefined && json.trim() === "" && this.mustWait(world, offered)) throw new StepMustWait();
     const applied =
-      offered && this.moves.apply(world, { ...withPayload(offered, checkJson(json)), guards: this.answers });
+      offered && this.moves.apply(world, { ...this.#withPayload(offered, checkJson(json)), guards: this.answers });
     if (applied === undefined) throw invalid(`${label} is not possible in this state`);
     this.#append([applied]);
   }
@@ -125,14 +124,17 @@ export class Simulation {
    * @throws QuorateError INVALID_ARGUMENT if none of the transitions can be taken, or if the machine throws.
    * @throws StepMustWait
    */
-  takeTransition(ids: readonly string[]): void {
+  takeTransition(ids: readonly string[], typed = ""): void {
     const world = this.#started();
+    const json = checkJson(typed);
+    const withPayload = json === "" ? undefined : (offered: OfferedMove) => this.#withPayload(offered, json);
     const transitions = ids.flatMap((id) => this.moves.chart.byId.get(id) ?? []);
     for (const transition of transitions) {
-      const found = this.moves.toTake(world, transition, this.answers);
-      if (found[0] !== undefined && this.#mayImprove(world, found[0])) throw new StepMustWait();
+      const found = this.moves.toTake(world, transition, this.answers, withPayload);
+      if (json === "" && found[0] !== undefined && this.#mayImprove(world, found[0])) throw new StepMustWait();
       if (found.length > 0) return this.#append(found);
     }
+    if (json !== "" && transitions.some(({ event }) => event === "")) throw takesNoPayload("an eventless transition");
     // An eventless transition that the last step did not take needs that step again, with other guard results.
     const before = this.path.at(-2);
     const last = this.path.at(-1) as AppliedMove;
@@ -143,8 +145,7 @@ export class Simulation {
           ? this.moves.start(this.input, guards)
           : this.moves.apply(before.step.world, { ...last.move, guards });
       if (again?.step.error !== null || !again.step.taken.includes(transition.id)) continue;
-      this.path = [...this.path.slice(0, -1), again];
-      return undefined;
+      return this.#choose([...this.path.slice(0, -1), again]);
     }
     const isActive = (source: string): boolean =>
       source === "" || leafPaths(world.snapshot.value).some((leaf) => `${leaf}.`.startsWith(`${source}.`));
@@ -174,14 +175,20 @@ export class Simulation {
     if (error !== null) throw invalid(`the actor would fail, so the step was not taken: ${error}`);
     if (this.path.length + moves.length > maxSteps)
       throw invalid(`a path has at most ${maxSteps} steps: step back or restart`);
-    this.path = [...this.path, ...moves];
+    this.#choose([...this.path, ...moves]);
+  }
+
+  /** A path that the user chooses ends the steps that were kept for the next edit. */
+  #choose(path: AppliedMove[]): void {
+    this.path = path;
+    this.#kept = [];
     this.notice = "";
   }
 
   #start(guards: Decisions): void {
     const start = this.moves.start(this.input, guards);
     const { error } = start.step;
-    this.path = error === null ? [start] : [];
+    this.#choose(error === null ? [start] : []);
     // The search may yet find an input with which the machine starts.
     const isOpen = this.#isProvisional && this.inputJson === "";
     this.notice =
@@ -190,53 +197,43 @@ export class Simulation {
         : `The machine does not start: ${error}. Enter its input as the payload, and press Restart.`;
   }
 
-  /**
-   * Repeats the saved moves. If they lead elsewhere in the edited chart, another path to the same states is searched.
-   */
-  #restore({ moves, states }: SavedSimulation): void {
-    for (const earlier of moves.slice(1)) {
-      const world = this.#started();
-      const move = inThisRun(world, earlier);
-      const renamed = (): AppliedMove | undefined => {
-        const found = this.moves.find(world, move.label);
-        return found && this.moves.apply(world, { ...found.move, guards: move.guards });
-      };
-      const applied = this.moves.apply(world, move) ?? renamed();
-      if (applied === undefined || applied.step.error !== null) break;
-      this.path.push(applied);
+  /** Repeats the saved moves, wherever they lead in the edited chart. */
+  #restore({ moves }: SavedSimulation): void {
+    for (const [at, move] of [...moves.entries()].slice(1)) {
+      const applied = this.moves.repeat(this.#started(), move);
+      if (applied?.step.error === null) {
+        this.path.push(applied);
+        continue;
+      }
+      const problem = applied === undefined ? `is not possible: ${move.label}` : `throws: ${applied.step.error}`;
+      this.#kept = moves.slice(at);
+      this.notice = `Step ${at} ${problem}. The steps from there on are tried again after your next edit.`;
+      return;
     }
-    const wanted = states.toSorted().join();
-    if (configurationOf(this.path) === wanted) return;
-    const exist = states.every((leaf) => this.moves.chart.states.some(({ path }) => path === leaf));
-    const other = exist ? this.#search(wanted) : undefined;
-    this.path = other ?? this.path;
-    this.notice =
-      other === undefined
-        ? `The edited chart does not lead to ${states.join(", ")}. The path was repeated as far as it goes.`
-        : `The path no longer led to ${states.join(", ")}, and was replaced by one that does.`;
   }
 
-  #search(wanted: string): AppliedMove[] | undefined {
-    const start = this.path.slice(0, 1);
-    const paths = new Map([[configurationOf(start), start]]);
-    for (const path of paths.values()) {
-      if (paths.has(wanted) || paths.size > maxSearched) break;
-      const { world } = (path.at(-1) as AppliedMove).step;
-      const leaves = leafPaths(world.snapshot.value);
-      for (const transition of this.moves.chart.transitions) {
-        if (transition.source !== "" && !leaves.some((leaf) => `${leaf}.`.startsWith(`${transition.source}.`)))
-          continue;
-        const longer = [...path, ...this.moves.toTake(world, transition, {})];
-        if (longer.at(-1)?.step.error === null && !paths.has(configurationOf(longer)))
-          paths.set(configurationOf(longer), longer);
-      }
+  #withPayload({ move, input }: OfferedMove, json: string): Move {
+    if (json === "") return move;
+    if (input === undefined) return { ...move, custom: { ...(move.custom as CustomInput), json } };
+    if (input.kind === "advance") throw takesNoPayload("a timer");
+    if (input.kind === "settle") {
+      if ("snapshot" in input.outcome) throw takesNoPayload("a snapshot");
+      return { ...move, custom: { kind: "done" in input.outcome ? "done" : "error", target: input.child, json } };
     }
-    return paths.get(wanted);
+    // The model offers a wildcard under an invented type.
+    const wildcard = this.moves.chart.transitions.find(
+      ({ event }) => event.endsWith("*") && sendable(event) === input.type,
+    );
+    const hasType = typeof (JSON.parse(json) as { readonly type?: unknown } | null)?.type === "string";
+    const event = typedEvent(hasType ? (wildcard?.event ?? input.type) : input.type, json);
+    if (typeof event === "string") throw invalid(event);
+    const { type, ...payload } = event;
+    return { ...move, custom: { kind: "send", target: type, json: JSON.stringify(payload) } };
   }
 }
 
-function configurationOf(path: readonly AppliedMove[]): string {
-  return leafPaths(path.at(-1)?.step.world.snapshot.value).sort().join();
+function takesNoPayload(what: string): QuorateError {
+  return invalid(`${what} takes no payload of your own: clear the field`);
 }
 
 function checkJson(text: string): string {
@@ -245,15 +242,4 @@ function checkJson(text: string): string {
   } catch {
     throw invalid('write the payload as JSON, such as { "id": 1 }');
   }
-}
-
-function withPayload({ move, input }: OfferedMove, json: string): Move {
-  if (json === "" || input?.kind === "advance") return move;
-  if (input === undefined) return { ...move, custom: { ...(move.custom as CustomInput), json } };
-  if (input.kind === "send") {
-    if (!json.startsWith("{")) throw invalid('the payload of an event is a JSON object, such as { "id": 1 }');
-    return { ...move, custom: { kind: "send", target: input.type, json } };
-  }
-  if ("snapshot" in input.outcome) throw invalid("a snapshot takes no payload of your own: clear the field");
-  return { ...move, custom: { kind: "done" in input.outcome ? "done" : "error", target: input.child, json } };
 }

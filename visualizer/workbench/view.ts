@@ -8,7 +8,7 @@ import { describeEffect } from "#coverage/run/test-chart";
 import { literal } from "#coverage/values";
 import { nextDueMs, type Step, type World } from "#coverage/world";
 import { shorten } from "../chart/text.ts";
-import { delayText } from "../chart/wording.ts";
+import { delayText, eventName } from "../chart/wording.ts";
 import type { InputOption, SimulationView, WorkbenchStep } from "./page-protocol.ts";
 import { type AppliedMove, type Moves, type OfferedMove } from "./moves.ts";
 import type { Simulation } from "./simulation.ts";
@@ -42,7 +42,7 @@ export function viewOf(simulation: Simulation): SimulationView {
     ]),
   );
   return {
-    steps: path.map((applied, at) => stepOf(moves, applied, path[at - 1]?.step.world)),
+    steps: path.map((applied, at) => stepOf(moves, applied, path[at - 1]?.step.world, simulation.inputJson)),
     isDone,
     context: new PlainReader(() => 0).read(world.snapshot.context),
     contextBefore: new PlainReader(() => 0).read((path.at(-2)?.step.world ?? world).snapshot.context),
@@ -162,21 +162,37 @@ function outcomeText(moves: Moves, before: World | undefined, step: Step): strin
   return guards.size === 0 ? "ignored" : `refused by ${[...guards].join(", ")}`;
 }
 
-function stepOf(moves: Moves, { move, step }: AppliedMove, before: World | undefined): WorkbenchStep {
+function stepOf(
+  moves: Moves,
+  { move, step }: AppliedMove,
+  before: World | undefined,
+  inputJson: string,
+): WorkbenchStep {
   const { actors } = moves.chart;
   const { custom, guards, label } = move;
   const waitedMs = step.world.nowMs - (before?.nowMs ?? 0);
   const base =
     custom === undefined ? label : custom.kind === "send" ? custom.target : `${custom.target}=${custom.kind}`;
+  // A delay is named as in the chart, although earlier steps have used up a part of it.
+  const timer = before?.timers.find(
+    ({ dueMs, event }) => dueMs === step.world.nowMs && event.type.startsWith("xstate.after."),
+  );
   const name =
     waitedMs > 0
-      ? `after ${delayText(waitedMs)}`
+      ? timer === undefined
+        ? `wait ${delayText(waitedMs)}`
+        : eventName(moves.definition, timer.event.type)
       : base.replace(/^.*(?==[^=]*$)/s, (id) => actorNameOf(moves, before, id));
   const overrides = Object.entries(guards).map(
     ([key, value]) => `${value ? "if" : "unless"} ${moves.chart.byId.has(key) ? guardText(moves, key) : key}`,
   );
   return {
-    label: [name.replace(/=done\b/, " done").replace(/=error\b/, " failed"), custom?.json ?? "", ...overrides]
+    label: [
+      name.replace(/=done\b/, " done").replace(/=error\b/, " failed"),
+      before === undefined ? inputJson : "",
+      custom?.kind === "send" && custom.json === "{}" ? "" : (custom?.json ?? ""),
+      ...overrides,
+    ]
       .filter((part) => part !== "")
       .join(" "),
     states: leafPaths(step.world.snapshot.value),

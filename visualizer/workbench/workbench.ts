@@ -50,6 +50,7 @@ export class Workbench {
   /** Requests and the change of processes take turns, so that no step is lost with the earlier process. */
   #turn: Promise<unknown> = Promise.resolve();
   #loadError = "";
+  #loads = 0;
   #isClosed = false;
   #publish: (definitions: Definitions) => void = () => undefined;
 
@@ -94,6 +95,7 @@ export class Workbench {
     const { error, chart, files = [] } = await next.call({ type: "load", options: this.#options, machine });
     if (this.#loading !== next || this.#isClosed) return undefined;
     this.#loading = undefined;
+    this.#loads += 1;
     this.#loadError = [...(error === undefined ? [] : [error.message]), ...this.#watcher.add(files)].join("\n");
     this.#watcher.isAnySourceRelevant = error !== undefined;
     if (chart === undefined) {
@@ -227,6 +229,7 @@ export class Workbench {
       links: this.#links,
       places: this.#places,
       hasWaitingStep: this.#waiting !== undefined,
+      loads: this.#loads,
       loadError: this.#loadError,
     };
     this.#publish({ type: "definitions", machines: this.#chart === undefined ? [] : [this.#chart], workbench });
@@ -235,9 +238,9 @@ export class Workbench {
 
 /** @throws QuorateError INVALID_ARGUMENT */
 function readRequest(request: Json | undefined): WorkbenchRequest {
-  const { type, ids, label, json, key, answer, step, name } = (request ?? {}) as Readonly<Record<string, unknown>>;
+  const { type, ids, label, json = "", key, answer, step, name } = (request ?? {}) as Readonly<Record<string, unknown>>;
   const isText = (value: unknown): value is string => typeof value === "string";
-  if (type === "transition" && Array.isArray(ids) && ids.every(isText)) return { type, ids };
+  if (type === "transition" && Array.isArray(ids) && ids.every(isText) && isText(json)) return { type, ids, json };
   if (type === "input" && isText(label) && isText(json)) return { type, label, json };
   if (type === "guard" && isText(key) && (answer === "auto" || answer === "true" || answer === "false"))
     return { type, key, answer };

@@ -13,20 +13,34 @@ export type ReadKeys = (
 /** The most locks that are loaded. Each costs a read and, if its record is from an earlier epoch, a write. */
 const maxLoaded = 1000;
 
-/** @returns a function that makes the leader read its stored locks. A call does nothing while a load is running, or after one has succeeded. */
-export function storedLockLoader(readKeys: ReadKeys, submit: LeaderContext["submit"]): () => void {
+/**
+ * @returns a function that makes the leader read its stored locks, and tells whether it has them all. A call reads
+ *   nothing while a load is running, or after one has succeeded.
+ */
+export function storedLockLoader(readKeys: ReadKeys, submit: LeaderContext["submit"]): () => boolean {
   let isNeeded = true;
+  let reading = 0;
   // This range covers the keys of all kinds of locks that have holders: elections sort first, and semaphores last. "0" is the character after "/", so
   // `end` sorts after every semaphore.
   const start = lockKey("election", "");
   const end = lockKey("semaphore", "").replace("/", "0");
-  return () => {
-    if (!isNeeded) return;
+  const ended = (isOk: boolean): void => {
+    reading -= 1;
+    isNeeded ||= !isOk;
+  };
+  const load = (): void => {
     isNeeded = false;
+    reading += 1;
     readKeys(start, end, maxLoaded, (keys) => {
-      if (keys === null) isNeeded = true;
-      for (const key of keys?.filter(isHoldable).slice(0, maxLoaded) ?? [])
-        submit({ key, op: "holders" }, ({ code }) => void (isNeeded ||= code !== "ok"));
+      for (const key of keys?.filter(isHoldable).slice(0, maxLoaded) ?? []) {
+        reading += 1;
+        submit({ key, op: "holders" }, ({ code }) => ended(code === "ok"));
+      }
+      ended(keys !== null);
     });
+  };
+  return () => {
+    if (isNeeded) load();
+    return !isNeeded && reading === 0;
   };
 }

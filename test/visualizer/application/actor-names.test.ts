@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { ActorNames, shortName } from "#visualizer/application/actor-names";
 import { parseFilter } from "#visualizer/history/filter";
+import { LineText } from "#visualizer/history/line-text";
 import { Script } from "../entries.ts";
 
 const key = fc
@@ -32,7 +33,7 @@ it("the filter takes each name that the page shows, and the id", () => {
       const names = new ActorNames(all.map((path) => `cart:${path}`));
       const path = all.at(-1)!;
       const entry = new Script().record("app", { actor: `cart:${path}` });
-      const finds = (text: string) => parseFilter(text, (one) => names.aliasesOf(one))(entry);
+      const finds = (text: string) => parseFilter(text, new LineText([], names))(entry);
       const own = names.partsOf(path).at(-1)!;
       for (const name of [own, shortName(own), names.fullName(path), names.badgeOf(path), path, `cart:${path}`])
         expect([name, finds(`actor:${name}`), finds(`actor:"${name}"`)]).toEqual([name, true, true]);

@@ -5,6 +5,7 @@ import { findEpisodes, worthListing } from "#visualizer/episodes/find-episodes";
 import { scenesOf } from "#visualizer/episodes/scenes";
 import { storedEpisode } from "#visualizer/episodes/stored-episode";
 import { isMilestone, newestMilestones } from "#visualizer/history/milestones";
+import { faultless } from "#visualizer/cluster/faults";
 import { markOf } from "#visualizer/history/world";
 import { Script } from "../entries.ts";
 
@@ -17,15 +18,32 @@ const sentencesOf = (script: Script): string[] => episodesOf(script).map(({ sent
 const ofExchange = { actor: "exchange:demo/n2", machine: "exchange" };
 
 function elect(script: Script, ensemble = "demo"): void {
-  const part = { actor: `peer:${ensemble}/n2`, context: { epoch: 2, fact: { leader: "n1" } } };
+  const part = {
+    actor: `peer:${ensemble}/n2`,
+    context: { epoch: 2, fact: { leader: "n1" }, views: [["n1", "n2", "n3"]] },
+  };
   script.move("n2", "following", "prepare", part);
   script.move("n2", "prepare", "leading", part);
 }
 
 describe("the list of episodes", () => {
+  it("says that the leader was cut off while that is in force", () => {
+    const script = new Script();
+    script.entries.push({
+      serial: 1,
+      time: 1001,
+      what: "note",
+      kind: "faults",
+      text: "",
+      faults: { ...faultless, cuts: [["n1", "n4"]] },
+    });
+    elect(script);
+    expect(sentencesOf(script)[0]).toMatch(/^n1 was cut off, and n2/);
+  });
+
   it.each([
     ["n1 was killed", "was killed"],
-    ["network: n1, n4 cut off", "was cut off"],
+    ["n1 was cut off", "stopped answering"],
     ["failed: n1 was killed", "stopped answering"],
     ["n10 was killed", "stopped answering"],
   ])("after the note '%s', says that the leader %s", (note, fate) => {

@@ -1,5 +1,6 @@
 // @module-tag users-xstate
 /** What a click does in `quorate inspect FILE`. Source: docs/guides/INSPECTOR.md, "Try a file". */
+import fc from "fast-check";
 import { expect, it } from "vitest";
 import { assign, createMachine, spawnChild } from "xstate";
 import { plainText } from "#visualizer/application/plain-text";
@@ -10,6 +11,7 @@ import { defineModel } from "#coverage/model";
 const simulate = (config: object, saved: SavedSimulation | null = null) =>
   new Simulation(defineModel(createMachine(config as never)), saved);
 const labels = (simulation: Simulation) => viewOf(simulation).steps.map(({ label }) => label);
+const statesOf = (simulation: Simulation) => viewOf(simulation).steps.at(-1)?.states;
 const never = () => false;
 
 it("a click overrides the guards that stand before its transition, and its own", () => {
@@ -21,7 +23,7 @@ it("a click overrides the guards that stand before its transition, and its own",
   expect(() => simulation.takeTransition(["a|go|0"])).toThrow("starts in a, which is not active");
   simulation.back(0);
   simulation.takeTransition(["a|go|2"]);
-  expect(simulation.saved.states).toEqual(["d"]);
+  expect(statesOf(simulation)).toEqual(["d"]);
 });
 
 it("a click reaches eventless transitions and later timers", () => {
@@ -33,10 +35,10 @@ it("a click reaches eventless transitions and later timers", () => {
       end: {},
     },
   });
-  expect(simulation.saved.states).toEqual(["end"]);
+  expect(statesOf(simulation)).toEqual(["end"]);
   simulation.takeTransition(["choice||0"]);
   simulation.takeTransition(["a|xstate.after.50.(machine).a|0"]);
-  expect(labels(simulation)).toEqual(["start if never", "after 10 ms", "after 40 ms"]);
+  expect(labels(simulation)).toEqual(["start if never", "after 10 ms", "after 50 ms"]);
 });
 
 it("names a child that was spawned without an id, and a long wait, as the chart does", () => {
@@ -59,18 +61,82 @@ it("a machine that needs an input starts once it has one", () => {
   expect(viewOf(simulation).notice).toContain("does not start");
   simulation.restart('{ "id": 4 }');
   expect(viewOf(simulation)).toMatchObject({ context: { id: 4 }, notice: "" });
+  simulation.restart("");
+  expect([viewOf(simulation).context, labels(simulation)]).toEqual([{ id: 4 }, ['start {"id":4}']]);
 });
 
-it("after an edit the state is kept through a renamed event, and given up if it is gone", () => {
-  const chart = (event: string, last: string) => ({
+it("a click on a transition takes the typed payload, and a timer refuses one", () => {
+  const add = { actions: assign({ item: ({ event }) => event["item"] }) };
+  const simulation = simulate({ id: "m", on: { add }, after: { 5: { actions: "tick" } } });
+  simulation.takeTransition(["|add|0"], '{"item":"mine"}');
+  expect(viewOf(simulation).context).toEqual({ item: "mine" });
+  expect(() => simulation.takeTransition(["|xstate.after.5.m|0"], "{}")).toThrow("a timer takes no payload");
+  expect(() => simulation.applyInput("add", '{"type":"remove"}')).toThrow("but the chosen event is add");
+});
+
+it("a wildcard gets the typed event", () => {
+  const simulation = simulate({ on: { "mouse.*": { actions: assign({ got: ({ event }) => event.type }) } } });
+  simulation.applyInput(viewOf(simulation).inputs[0]!.label, '{"type":"mouse.down"}');
+  expect([viewOf(simulation).context, labels(simulation)]).toEqual([{ got: "mouse.down" }, ["start", "mouse.down"]]);
+});
+
+it("drawn edits keep the user's steps, and undoing them brings the whole path back", () => {
+  const [events, names] = [
+    ["x", "y", "z"],
+    ["a", "b", "c"],
+  ];
+  const target = fc.constantFrom(...names);
+  const table = (cell: fc.Arbitrary<string>) => fc.array(cell, { minLength: 9, maxLength: 9 });
+  const transitionOf = (cell: string) =>
+    ({ refused: { guard: never }, throws: { actions: assign(() => JSON.parse("{")) }, gone: undefined })[cell];
+  const chartOf = (cells: readonly string[]) => ({
     initial: "a",
-    states: { a: { on: { go: "b" } }, b: { on: { [event]: last } }, [last]: {} },
+    states: Object.fromEntries(
+      names.map((name, row) => {
+        const own = events
+          .map((event, at) => [event, cells[3 * row + at]!] as const)
+          .filter(([, cell]) => cell !== "gone");
+        return [name, { on: Object.fromEntries(own.map(([event, cell]) => [event, transitionOf(cell) ?? cell])) }];
+      }),
+    ),
   });
-  const first = simulate(chart("on", "c"));
-  for (const label of ["go", "on"]) first.applyInput(label, "");
-  expect(labels(simulate(chart("renamed", "c"), first.saved))).toEqual(["start", "go", "renamed"]);
-  const without = simulate(chart("renamed", "d"), first.saved);
-  expect([without.saved.states, without.notice]).toEqual([["b"], expect.stringContaining("does not lead to c")]);
+  const edits = fc.array(table(fc.oneof(target, fc.constantFrom("refused", "throws", "gone"))), {
+    minLength: 1,
+    maxLength: 3,
+  });
+  const steps = fc.array(fc.tuple(fc.constantFrom(...events), fc.constantFrom("", '{"n":1}')), { maxLength: 6 });
+  fc.assert(
+    fc.property(table(target), steps, edits, (cells, taken, edited) => {
+      const first = simulate(chartOf(cells));
+      for (const [event, json] of taken) first.applyInput(event, json);
+      let { saved } = first;
+      for (const other of edited) {
+        const next = simulate(chartOf(other), saved);
+        const shown = labels(next);
+        expect(shown).toEqual(labels(first).slice(0, shown.length));
+        expect(next.notice).toMatch(shown.length > taken.length ? /^$/ : `Step ${shown.length} throws: `);
+        ({ saved } = next);
+      }
+      expect(viewOf(simulate(chartOf(cells), saved)).steps).toEqual(viewOf(first).steps);
+    }),
+    { numRuns: 50 },
+  );
+});
+
+it("a proposed payload stays when the edited model proposes another, and a new guard refuses it", () => {
+  const simulateWith = (least: number, saved: SavedSimulation | null) => {
+    const pay = { guard: ({ event }) => event.cents >= least, target: "paid" };
+    const machine = createMachine({ initial: "open", states: { open: { on: { pay } }, paid: {} } });
+    return new Simulation(defineModel(machine, { events: { pay: { enough: { cents: least } } } } as never), saved);
+  };
+  const first = simulateWith(5, null);
+  first.applyInput("pay:enough", "");
+  const stricter = simulateWith(9, first.saved);
+  expect(viewOf(stricter).steps[1]).toMatchObject({
+    label: 'pay {"cents":5}',
+    outcome: expect.stringContaining("refused by"),
+  });
+  expect(labels(simulateWith(5, stricter.saved))).toEqual(["start", "pay:enough"]);
 });
 
 it("a proposal is JSON that the payload field takes, and names what JSON cannot express", () => {

@@ -4,7 +4,7 @@ import { outcomeOf } from "../../chart/wording.ts";
 import type { LogEntry } from "../../history/stream.ts";
 import { nameOf } from "../../history/active-state.ts";
 import { shortName } from "../../application/actor-names.ts";
-import { failureOf } from "../../application/departures.ts";
+import { byUrgency, failureOf } from "../../application/departures.ts";
 import { annotationOf } from "../../application/step-outcome.ts";
 import { isTask } from "../../application/task-chart.ts";
 import { steady } from "../widgets/memo.ts";
@@ -78,7 +78,7 @@ export function ActorList() {
           />
         )}
       </div>
-      <ul key={search.value}>
+      <ul key={search.value} data-list>
         {found.map((row) => {
           // The ancestors of a row that was found can be missing, so it has their names and no indent.
           const depth = words.length > 0 ? 0 : row.path.length - 1;
@@ -135,18 +135,23 @@ export function Failures() {
     go({ node: nameOf(entry.record.actor) });
     look(entry);
   };
-  return failed.slice(0, maxFailures).map((entry) => (
-    <div key={entry.serial} class="notice failure buttons" role="alert">
-      <p class="grow" data-failure={nameOf(entry.record.actor)}>
-        <strong>{actorNames.value.fullName(nameOf(entry.record.actor))} failed</strong>
-        {occasionOf(entry)}: {annotationOf(entry.record, "@error")}
-      </p>
-      <button type="button" onClick={() => show(entry)}>{`Go to ${clockText(entry.time)}`}</button>
-      <button type="button" onClick={() => (dismissed.value = [...dismissed.value, entry.serial])}>
-        Dismiss
-      </button>
-    </div>
-  ));
+  return byUrgency(failed, chosen.value)
+    .slice(0, maxFailures)
+    .map((entry, at) => (
+      <div key={entry.serial} class="notice failure buttons" role="alert">
+        <p class="grow" data-failure={nameOf(entry.record.actor)}>
+          <strong>{actorNames.value.fullName(nameOf(entry.record.actor))} failed</strong>
+          {occasionOf(entry)}: {annotationOf(entry.record, "@error")}
+        </p>
+        {at === maxFailures - 1 && failed.length > maxFailures && (
+          <strong>{`${failed.length - maxFailures} more`}</strong>
+        )}
+        <button type="button" onClick={() => show(entry)}>{`Go to ${clockText(entry.time)}`}</button>
+        <button type="button" onClick={() => (dismissed.value = [...dismissed.value, entry.serial])}>
+          Dismiss
+        </button>
+      </div>
+    ));
 }
 
 function occasionOf(entry: LogEntry): string {

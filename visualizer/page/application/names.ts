@@ -2,10 +2,11 @@
 import { computed } from "@preact/signals";
 import { ActorNames } from "../../application/actor-names.ts";
 import { departed, hello, moves, slowStretch, world } from "../state/model.ts";
+import { lastFound } from "../state/searches.ts";
 import { steady } from "../widgets/memo.ts";
 
 const logged = steady(() => {
-  const entries = hello.value.cluster === "" ? [...moves.value, ...slowStretch.value] : [];
+  const entries = hello.value.cluster === "" ? [...lastFound.value, ...moves.value, ...slowStretch.value] : [];
   return [...new Set(entries.flatMap((entry) => (entry.what === "record" ? entry.record.actor : [])))];
 });
 

@@ -1,10 +1,8 @@
-/**
- * The buttons that send events to an application's actor. An event that lacks its payload can fail the actor, so one
- * click sends only what a person has typed, or an event that the same transition has taken without a payload before.
- */
+/** The buttons that send events to an application's actor. */
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import type { Json, TraceRecord } from "#protocol/trace";
+import type { TraceRecord } from "#protocol/trace";
+import { afterClick, noDraft, typedEvent } from "../../application/drafts.ts";
 import { undefinedMark } from "../../application/plain-text.ts";
 import { annotationOf, payloadOf } from "../../application/step-outcome.ts";
 import { describe, grouped } from "../../chart/boxes.ts";
@@ -24,7 +22,7 @@ const accepted = steady(() => {
   if (states.some(({ path, parent, type }) => parent === "" && type === "final" && at.includes(path))) return [];
   const events = (at.length === 0 ? [""] : at).flatMap((path) => {
     const own = transitions.filter(
-      ({ source, eventType }) => isWithin(path, source) && !/^$|\*$|^xstate\./.test(eventType),
+      ({ source, eventType }) => isWithin(path, source) && !/^$|^xstate\./.test(eventType),
     );
     // A state that ignores an event hides it from the states around it.
     const hiding = own.filter(({ ignored, guard }) => ignored && guard === "");
@@ -48,23 +46,14 @@ const outcomes: Readonly<Record<string, string>> = {
   unsupported: "was not sent: Stately's client accepts no events. Use inspectActor to send them.",
 };
 
-function parsePayload(text: string): Record<string, Json> | null {
-  try {
-    const payload = JSON.parse(text.trim() || "{}") as Record<string, Json>;
-    return typeof payload === "object" && !Array.isArray(payload) ? payload : null;
-  } catch {
-    return null;
-  }
-}
-
 /** Returns the last payload that this machine has accepted, as text. It is empty if these transitions needed none. */
 function lastPayload(type: string, ids: readonly string[]): string | undefined {
   const fits = ({ machine, event, transitions, data }: TraceRecord): boolean =>
     machine === chart.peek()?.name &&
     event === type &&
     transitions.some((id) => ids.includes(id) || Object.keys(payloadOf(data)).length > 0) &&
-    // This key marks a payload that was too large or too slow to read.
-    !("…" in data);
+    // These keys mark a payload that was too large or too slow to read, and one that is hidden.
+    !("…" in data || "@selected" in data);
   const entry = [...moves.peek(), ...tailEntries()].findLast((one) => one.what === "record" && fits(one.record));
   if (entry?.what !== "record") return undefined;
   const text = JSON.stringify(payloadOf(entry.record.data), (_, value: unknown) =>
@@ -75,29 +64,24 @@ function lastPayload(type: string, ids: readonly string[]): string | undefined {
 
 function useDraft(actor: string) {
   const field = useRef<HTMLInputElement>(null);
-  /** `type` is the event that the field was opened for. It is empty until then. */
-  const draft = useSignal({ type: "", text: "" });
+  const draft = useSignal(noDraft);
   const feedback = useSignal({ isGood: true, text: "" });
   const send = async (type: string, text: string): Promise<void> => {
-    const payload = parsePayload(text);
-    draft.value = payload === null ? { type, text } : { type: "", text: "" };
-    feedback.value = {
-      isGood: payload !== null,
-      text: payload === null ? 'Write the payload as a JSON object: { "name": 1 }' : "Sending …",
-    };
-    if (payload === null) return;
-    const { ok, result, message } = await command("actor.send", { actor, event: { ...payload, type } });
-    feedback.value = { isGood: result === "taken", text: ok ? `${type} ${outcomes[result as string]}` : message };
+    const event = typedEvent(type, text);
+    const isGood = typeof event !== "string";
+    draft.value = isGood ? noDraft : { type, text };
+    feedback.value = { isGood, text: isGood ? "Sending …" : event };
+    if (!isGood) return;
+    const { ok, result, message } = await command("actor.send", { actor, event });
+    feedback.value = { isGood: result === "taken", text: ok ? `${event.type} ${outcomes[result as string]}` : message };
     // A payload that had no effect comes back, to be corrected.
     if (result !== "taken" && text !== "" && draft.value.text === "") draft.value = { type, text };
   };
-  const choose = (type: string, ids: readonly string[], isDoubleClick: boolean): void => {
-    const { type: opened, text } = draft.value;
-    if (opened === type && isDoubleClick) return undefined;
-    if (opened === type || (opened === "" && text.trim() !== "")) return void send(type, text);
+  const choose = (type: string, ids: readonly string[]): void => {
     const last = lastPayload(type, ids);
-    if (last === "") return void send(type, "");
-    draft.value = { type, text: last ?? "" };
+    const next = afterClick(draft.value, type, last);
+    if (typeof next === "string") return void send(type, next);
+    draft.value = next;
     const advice = last === undefined ? `Type a payload if ${type} needs one` : `Check the last payload of ${type}`;
     feedback.value = { isGood: true, text: `Not sent yet. ${advice}, then press Enter.` };
     return field.current?.focus();
@@ -118,16 +102,16 @@ export function SendPane() {
     <section class="pane send" aria-label="Send an event">
       <h2 class="cut">Send an event to {actorNames.value.fullName(nameOf(actor))}</h2>
       <div class="buttons events">
-        {accepted.value.map(({ type, ids, title }, place) => (
+        {accepted.value.map(({ type, ids, title }) => (
           <button
-            key={place}
+            key={type}
             type="button"
             class="primary cut"
             data-event={type}
             title={title}
             aria-current={type === opened || undefined}
             disabled={!isLive.value}
-            onClick={({ detail }) => choose(type, ids, detail > 1)}
+            onClick={() => choose(type, ids)}
           >
             {type}
           </button>
@@ -142,7 +126,7 @@ export function SendPane() {
           placeholder='Payload, such as { "id": 1 }'
           spellcheck={false}
           value={text}
-          onInput={(event) => (draft.value = { type: opened, text: event.currentTarget.value })}
+          onInput={(event) => (draft.value = { type: opened, text: event.currentTarget.value, isTyped: true })}
           onKeyDown={takeKey}
         />
         {maySend && (

@@ -31,10 +31,10 @@ export function TestsPane() {
         Tests <span class="count">{list.length}</span>
       </h2>
       <div class="player">
-        <button type="button" aria-label="Step back" onClick={() => play(test, step - 1)}>
+        <button type="button" aria-label="Step back" data-repeats onClick={() => play(test, step - 1)}>
           ◂
         </button>
-        <button type="button" aria-label="Step forward" onClick={() => play(test, step + 1)}>
+        <button type="button" aria-label="Step forward" data-repeats onClick={() => play(test, step + 1)}>
           ▸
         </button>
         <span role="status" data-step={step}>{`step ${step} of ${steps.length - 1}`}</span>

@@ -10,8 +10,11 @@ export const tests = signal<PlannedTests | null>(null);
 
 /** The indexes of the current test and of its step, from 0. */
 export const position = computed(() => {
-  const [test = 0, step = 0] = (route.value.test ?? "").split(".").map(Number);
   const list = tests.value?.list ?? [];
+  // The first test often only starts the machine.
+  const [test = 0, step = 0] = route.value.test?.split(".").map(Number) ?? [
+    list.findIndex(({ steps }) => steps.length > 1),
+  ];
   const at = within(test, list.length);
   return { test: at, step: within(step, list[at]?.steps.length ?? 0) };
 });

@@ -2,6 +2,7 @@
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { overviewOf, wholeView } from "../../chart/parts.ts";
 import { copiedKeys, countText } from "../../episodes/episode.ts";
+import { lastRepair } from "../../episodes/last-runs.ts";
 import type { MachineChart } from "../../history/stream.ts";
 import { follow, followed, isFollowing, isUntouched, zoomBy } from "./camera.ts";
 import { CellTable } from "./cell-table.tsx";
@@ -23,6 +24,7 @@ import {
   isDurable,
   lastMove,
   lastRuns,
+  movesSoFar,
   purposeOf,
   shown,
 } from "../state/selection.ts";
@@ -38,6 +40,7 @@ import { Narration, PlayerBar } from "../replay/player.tsx";
 import { replayed, takeReplayKey, transcribed } from "../replay/replay.ts";
 import { NodePicture } from "../picture/node-picture.tsx";
 import { Transcript } from "../replay/transcript.tsx";
+import { Branches } from "../cluster/peer-facts.tsx";
 import { LeaderLine } from "../cluster/leader-line.tsx";
 import { Term } from "../widgets/tooltip.tsx";
 
@@ -112,6 +115,7 @@ export function ChartPane() {
       {isHeatShown.value && <CellTable chart={current} />}
       <div class="toolbar">
         <LastTransition />
+        {hasTokens.value && current.name === "exchange" && <LastBranches />}
         <PointedSource />
         <span class={trouble === "" ? "hint" : "problem"} role="status">
           {trouble || (picture === null ? "" : statusText(picture))}
@@ -248,6 +252,7 @@ function Zoom() {
       <button
         type="button"
         aria-label="Zoom out"
+        data-repeats
         title="Zoom out (-, or Ctrl and wheel)"
         onClick={() => zoomBy(1 / zoomStep)}
       >
@@ -256,6 +261,7 @@ function Zoom() {
       <button
         type="button"
         aria-label="Zoom in"
+        data-repeats
         title="Zoom in (+, or Ctrl and wheel)"
         onClick={() => zoomBy(zoomStep)}
       >
@@ -282,10 +288,17 @@ function exchangeText(): string {
   const [last] = lastRuns.value;
   if (last === undefined)
     return `No exchange of ${group.value} runs, and the page has seen none. One follows each election and each lost disk.`;
-  const { node, lastStep } = last;
-  const keys = copiedKeys(lastStep);
-  const fetched = keys === 0 ? "no further key" : countText(keys, "key");
-  return `None runs now. The last run, of ${node} at ${clockText(lastStep.time)}, fetched ${fetched}.`;
+  const repair = lastRepair(movesSoFar.value, group.value);
+  const step = repair ?? last.lastStep;
+  const fetched = repair === undefined ? "no further key" : countText(copiedKeys(repair), "key");
+  return `None runs now. The last ${repair ? "repair" : "run"}, of ${step.record.node} at ${clockText(step.time)}, fetched ${fetched}.`;
+}
+
+/** Shows the branches of the running exchange, or else of the last repair. */
+function LastBranches() {
+  const running = shown.value.find((one) => !lastRuns.value.some(({ node }) => node === one.node));
+  const context = running?.context ?? lastRepair(movesSoFar.value, group.value)?.record.context;
+  return context === undefined ? null : <Branches context={context} />;
 }
 
 function LastTransition() {

@@ -1,19 +1,27 @@
 /** Exports a chart: as SVG or PNG of the current view, or as Mermaid of its declaration. */
-import { chartMermaid } from "../../chart/mermaid.ts";
 import { chartSvg } from "../../chart/svg.ts";
 import type { MachineChart } from "../../history/stream.ts";
 import { drawn } from "./chart-view.ts";
+import { durableChart } from "../durable/durable-state.ts";
+import { askMermaid, command } from "../state/connection.ts";
 import { hasTokens, lastTaken, shown } from "../state/selection.ts";
 
-/** @throws when the browser cannot paint it. */
-export async function saveChart({ name, definition }: MachineChart, format: "SVG" | "PNG" | "Mermaid"): Promise<void> {
-  if (format === "Mermaid") return save(new Blob([chartMermaid(definition)], { type: "text/plain" }), `${name}.mmd`);
+/** @throws when the browser cannot paint it, or the inspector does not answer. */
+export async function saveChart({ name }: MachineChart, format: "SVG" | "PNG" | "Mermaid"): Promise<void> {
+  if (format === "Mermaid") return save(await mermaidOf(name), `${name}.mmd`);
   const drawing = drawn.peek()?.drawing;
   if (drawing === undefined) return undefined;
   const tokens = Object.fromEntries(shown.peek().map(({ node, at }) => [hasTokens.peek() ? node : "", at]));
   const svg = chartSvg(drawing, { tokens, last: lastTaken.peek() });
   if (format === "SVG") return save(new Blob([svg], { type: "image/svg+xml" }), `${name}.svg`);
   return save(await pngOf(svg), `${name}.png`);
+}
+
+async function mermaidOf(name: string): Promise<Blob> {
+  const durable = durableChart.peek()?.source;
+  const { ok, result, message } = await (durable ? command("actors.mermaid", durable) : askMermaid(name));
+  if (!ok) throw new Error(message);
+  return new Blob([result as string], { type: "text/plain" });
 }
 
 /** Renders the SVG at twice its size, for high-resolution screens. */

@@ -6,10 +6,11 @@ import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import type { ChartDefinition } from "../../chart/definition.ts";
 import { roomOf } from "../../chart/drawing.ts";
 import { levelsOf, mayFit } from "../../chart/levels.ts";
-import { overviewOf } from "../../chart/parts.ts";
+import { overviewOf, wholeView } from "../../chart/parts.ts";
 import { fitScale, follow, isUntouched, readable, showWhole } from "./camera.ts";
 import { chooseView, chosenView, drawn, isFirstPage, place, revision, view } from "./chart-view.ts";
 import { reads } from "../state/reads.ts";
+import { textParam } from "../state/route.ts";
 import { chart, hasTokens } from "../state/selection.ts";
 import { tests } from "../application/tests.ts";
 import { frame } from "./frame.ts";
@@ -77,6 +78,22 @@ export function refit(): void {
   const isOwnView = chosen === undefined ? !isFirstPage.peek() && tests.peek() === null : ownChoices.has(chosen);
   if (isReady.peek() && isOwnView && isUntouched.peek()) tryFrom(0, false);
 }
+
+/** The address has the level of detail that a person has chosen for the shown chart. */
+const drawnParam = textParam("drawn");
+let mirrored = "";
+
+effect(() => {
+  const definition = chart.value?.definition;
+  const [wanted, chosen] = [drawnParam.value, chosenView.value];
+  if (!isReady.value || definition === undefined) return;
+  const isLinked = wanted !== mirrored && ["details", "overview"].includes(wanted);
+  const { hasLabels, hasEventNames } = chosen?.view ?? {};
+  const level = hasLabels && chosen?.paths.length === 0 ? "details" : hasLabels || hasEventNames ? "" : "overview";
+  mirrored = isLinked ? wanted : chosen === undefined || ownChoices.has(chosen) ? "" : level;
+  if (isLinked) chooseView(wanted === "details" ? wholeView : overviewOf(definition, hasTokens.peek()));
+  else drawnParam.value = mirrored;
+});
 
 effect(() => {
   reads(place.value, revision.value, isReady.value);

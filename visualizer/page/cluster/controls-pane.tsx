@@ -5,9 +5,9 @@
 import { effect, signal, type Signal } from "@preact/signals";
 import type { Json } from "#protocol/trace";
 import { command } from "../state/connection.ts";
-import { hello, isCutOff, isLive, nodeCondition, presentFaults } from "../state/model.ts";
+import { hello, isCutOff, isLive, knowledge, nodeCondition, presentFaults } from "../state/model.ts";
 import { nodeNames } from "../state/members.ts";
-import { chosenEnsemble, ensembles, leaders } from "../state/selection.ts";
+import { chosenEnsemble, ensembles } from "../state/selection.ts";
 import { colourOf } from "../widgets/palette.ts";
 import { go } from "../state/route.ts";
 import { Choice } from "../widgets/widgets.tsx";
@@ -31,7 +31,7 @@ async function run(name: string, args: Readonly<Record<string, Json>>, what: str
   busy.value = "";
   feedback.value = outcome.ok
     ? { ok: true, text: `Done: ${what}.` }
-    : { ok: false, text: `${what}: ${outcome.message}` };
+    : { ok: false, text: `Not done: ${outcome.message}.` };
 }
 
 export function ControlsPane() {
@@ -66,7 +66,8 @@ export function ControlsPane() {
             />
           )}
           {(hasMany ? [chosenEnsemble.value] : ensembles.value).map((ensemble) => {
-            const leader = leaders.value.get(ensemble);
+            const known = knowledge.value.leadership(ensemble);
+            const leader = known.kind === "led" ? known.peer : undefined;
             return (
               <button
                 key={ensemble}
@@ -82,7 +83,9 @@ export function ControlsPane() {
                   )
                 }
               >
-                {leader === undefined ? `${ensemble} has no leader` : `step ${leader.node} down (${ensemble})`}
+                {leader === undefined
+                  ? `${ensemble} has no ${known.kind === "none" ? "" : "known "}leader`
+                  : `step ${leader.node} down (${ensemble})`}
               </button>
             );
           })}

@@ -9,7 +9,18 @@ import { grouped } from "../../chart/boxes.ts";
 import { groupOf, placeOf, viewsOf, viewsText } from "../../history/active-state.ts";
 import type { ActorNow } from "../../history/stream.ts";
 import { memo, steady, useDerived } from "../widgets/memo.ts";
-import { cursor, isLive, moves, nodeCondition, nodes, shownTime, world } from "../state/model.ts";
+import {
+  cursor,
+  isCutOff,
+  isLive,
+  isSettled,
+  knowledge,
+  moves,
+  nodeCondition,
+  nodes,
+  shownTime,
+  world,
+} from "../state/model.ts";
 import { go } from "../state/route.ts";
 import { shardNamed } from "../state/shards.ts";
 import { cell } from "../widgets/text.ts";
@@ -44,6 +55,12 @@ const lasting = steady<ActorNow[]>(() =>
     .map((actor) => ({ ...actor, lastMove: null, lastStep: null })),
 );
 
+const leaderlessRows = steady(() =>
+  [...members.value.keys()]
+    .filter((name) => knowledge.value.leadership(name).kind === "none")
+    .map((name) => `peer ${name}`),
+);
+
 export function GridPane() {
   useEffect(() => {
     const timer = setInterval(() => (tick.value += 1), 1000);
@@ -57,9 +74,7 @@ export function GridPane() {
     actor.machine !== "supervisor" || groupOf(actor.actor) === "" || placeOf(actor.at) !== "running";
   const listed = Array.from(members.value.keys(), (name) => `peer ${name}`);
   const all = [...new Set([...listed, ...actors.filter(isNews).map(rowOf)])].sort(byPeersFirst);
-  const leaderless = new Set(
-    listed.filter((row) => byRow.get(row)?.some(({ at }) => placeOf(at) === "leading") !== true),
-  );
+  const leaderless = new Set(leaderlessRows.value);
   const urgency = (row: string): number => {
     const own = byRow.get(row) ?? [];
     return leaderless.has(row) ? 2 : Number(own.length < membersIn(row).length || behindText(own) !== undefined);
@@ -250,6 +265,8 @@ function Cell({
   readonly row: string;
 }) {
   const condition = nodeCondition(node);
+  if (isCutOff.value || (actor === undefined && isLive.value && !isSettled.value && !nodes.value.has(node)))
+    return <span class="cell absent">{isDense.value ? "?" : "not known"}</span>;
   if (actor === undefined) {
     const own = membersIn(row);
     const state = nodes.value.get(node)?.state;

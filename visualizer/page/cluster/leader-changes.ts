@@ -2,13 +2,13 @@
 import { type LeaderChange, mergeLeaderChanges } from "#protocol/consensus/leader-change";
 import { leaderChangesPrefix } from "../../history/active-state.ts";
 import { steady } from "../widgets/memo.ts";
-import { actors } from "../state/selection.ts";
+import { world } from "../state/model.ts";
 import { durationText } from "../widgets/text.ts";
 
 /** The remembered changes of leader, newest first. */
 export const leaderChanges = steady(() =>
   mergeLeaderChanges(
-    actors.value
+    [...world.value.actors.values(), ...world.value.remembered]
       .filter(({ actor }) => actor.startsWith(leaderChangesPrefix))
       .flatMap(({ context: { changes } }) => (Array.isArray(changes) ? (changes as LeaderChange[]) : [])),
   ),

@@ -1,20 +1,21 @@
 /** The sentence above the picture that says who leads the chosen ensemble. */
-import { isCutOff } from "../state/model.ts";
-import { chosenEnsemble, ensembles, leaders } from "../state/selection.ts";
+import { knowledge } from "../state/model.ts";
+import { chosenEnsemble, ensembles } from "../state/selection.ts";
 import { steady } from "../widgets/memo.ts";
 import { cell } from "../widgets/text.ts";
 import { Term } from "../widgets/tooltip.tsx";
 import { Badge } from "../widgets/widgets.tsx";
 
 const leadership = steady(() => {
-  const leader = leaders.value.get(chosenEnsemble.value);
-  return { leader: leader?.node ?? "", epoch: cell(leader?.context["epoch"]) };
+  const known = knowledge.value.leadership(chosenEnsemble.value);
+  const peer = known.kind === "led" ? known.peer : undefined;
+  return { leader: peer?.node ?? "", epoch: cell(peer?.context["epoch"]), why: known.kind === "unknown" && known.why };
 });
 
 export function LeaderLine() {
-  if (isCutOff.value) return <p class="hint">The leader is not known without NATS.</p>;
+  const { leader, epoch, why } = leadership.value;
+  if (why) return <p class="hint">{`The leader is not known ${why}.`}</p>;
   if (ensembles.value.length === 0) return null;
-  const { leader, epoch } = leadership.value;
   return (
     <p class="leader-line cut" data-leader={leader}>
       {leader === "" ? "Nobody" : <Badge name={leader} />} leads <strong>{chosenEnsemble.value}</strong>{" "}

@@ -6,7 +6,17 @@ import { entryOf } from "../../history/world.ts";
 import { HealthCard } from "./health-card.tsx";
 import { changeCause, changeTitle, leaderChanges } from "./leader-changes.ts";
 import { steady } from "../widgets/memo.ts";
-import { cursor, isCutOff, marks, moves, nodeCondition, nodes, slowMaterial } from "../state/model.ts";
+import {
+  cursor,
+  isCutOff,
+  knowledge,
+  lacks,
+  marks,
+  moves,
+  nodeCondition,
+  nodes,
+  slowMaterial,
+} from "../state/model.ts";
 import { reads } from "../state/reads.ts";
 import { go } from "../state/route.ts";
 import { ensembles, findTransition, group, leaders } from "../state/selection.ts";
@@ -15,7 +25,14 @@ import { sameCauseMs } from "../../episodes/find-episodes.ts";
 import { listedEpisodes } from "../replay/episode-list.tsx";
 import { play } from "../replay/replay.ts";
 
-const firstLeaderless = computed(() => ensembles.value.find((name) => !leaders.value.has(name)));
+const isLeaderless = (ensemble: string): boolean => knowledge.value.leadership(ensemble).kind === "none";
+
+const leadersText = computed(() => {
+  const leaderless = ensembles.value.find(isLeaderless);
+  if (leaderless !== undefined) return `Nobody leads ${leaderless} now.`;
+  const isLed = ensembles.value.length > 0 && ensembles.value.every((name) => leaders.value.has(name));
+  return isLed ? "Every ensemble has a leader." : "";
+});
 
 export function Overview() {
   return (
@@ -30,7 +47,7 @@ function Unknown() {
   return (
     <section class="pane card" aria-label="Last change">
       <h2>Last change</h2>
-      <p>Not known without NATS.</p>
+      <p>{`Not known without ${lacks.value}.`}</p>
     </section>
   );
 }
@@ -105,7 +122,7 @@ const lastChange = steady<ShownChange | null>(() => {
 
 /** Whether the ensemble of this election has no leader any more. That outranks each episode that has ended. */
 function isLeaderLost(change: ShownChange | null): boolean {
-  return change !== null && !leaders.value.has(change.ensemble) && ensembles.value.includes(change.ensemble);
+  return change !== null && isLeaderless(change.ensemble) && ensembles.value.includes(change.ensemble);
 }
 
 function LastChange() {
@@ -139,7 +156,6 @@ function LastChange() {
         </p>
       </section>
     );
-  const leaderless = firstLeaderless.value;
   // A node that went down while no page was open is marked as gone only when the next page opens, after the election that it caused.
   if (
     lost !== null &&
@@ -155,7 +171,7 @@ function LastChange() {
           Last change <span class="count">{clockText(lost.time)}</span>
         </h2>
         <p class="verdict" role="status">{`${lost.node} is ${lost.condition}`}</p>
-        <p>{`${lost.condition === "gone" ? "It was stopped, killed or cut off. " : ""}${leaderless === undefined ? "Every ensemble has a leader." : `Nobody leads ${leaderless} now.`}`}</p>
+        <p>{`${lost.condition === "gone" ? "It was stopped, killed or cut off. " : ""}${leadersText.value}`}</p>
       </section>
     );
   return <LastElection change={change} />;

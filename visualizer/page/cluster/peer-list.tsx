@@ -1,13 +1,14 @@
 /** Lists each actor of the chart with its state and the most useful fields of its context. */
 import { placeOf, viewsOf, viewsText } from "../../history/active-state.ts";
 import type { ActorNow } from "../../history/stream.ts";
-import { chart, group, isOfClients, leaders, shown, sizeOf } from "../state/selection.ts";
+import { chart, group, isOfClients, shown, sizeOf } from "../state/selection.ts";
 import { HandoffList } from "./handoff-list.tsx";
 import { LockList } from "../store/lock-list.tsx";
 import { Outage } from "./outage.tsx";
-import { isCutOff } from "../state/model.ts";
+import { knowledge } from "../state/model.ts";
 import { RequestList } from "./request-list.tsx";
-import { route } from "../state/route.ts";
+import { Branches, PeerFacts } from "./peer-facts.tsx";
+import { go, route } from "../state/route.ts";
 import { cell } from "../widgets/text.ts";
 import { Badge, TableHead } from "../widgets/widgets.tsx";
 
@@ -18,7 +19,10 @@ export function PeerList() {
   if (chart.value?.name === "handoff") return <HandoffList />;
   if (isOfClients.value) return <LockList />;
   const rows = shown.value;
-  const used = columns.filter((name) => rows.some((actor) => valueOf(actor, name) !== undefined));
+  const { node } = route.value;
+  const chosen = rows.find((actor) => actor.node === node);
+  const hasFacts = node !== null && chart.value?.name === "peer";
+  const used = columns.filter((name) => !hasFacts && rows.some((actor) => valueOf(actor, name) !== undefined));
   const title = group.value === "" ? (chart.value?.name ?? "") : group.value;
   return (
     <section class="pane peers" aria-label="Peers">
@@ -36,12 +40,20 @@ export function PeerList() {
             {rows.map((actor) => (
               <tr
                 key={actor.actor}
-                class={actor.node === route.value.node ? "chosen" : ""}
+                class={actor.node === node ? "chosen" : ""}
                 data-peer={actor.node}
                 data-peer-state={placeOf(actor.at)}
               >
                 <th scope="row">
-                  <Badge name={actor.node} />
+                  <button
+                    type="button"
+                    class="link"
+                    title="Show what it knows"
+                    aria-pressed={actor.node === node}
+                    onClick={() => go({ node: actor.node === node ? null : actor.node })}
+                  >
+                    <Badge name={actor.node} />
+                  </button>
                 </th>
                 <td title={actor.at.join("\n")}>{placeOf(actor.at)}</td>
                 {used.map((name) => (
@@ -52,7 +64,8 @@ export function PeerList() {
           </tbody>
         </table>
       )}
-      <Members actors={rows} />
+      {hasFacts ? <PeerFacts ensemble={group.value} /> : <Members actors={rows} />}
+      {chosen && <Branches {...chosen} />}
       <Size />
     </section>
   );
@@ -82,8 +95,9 @@ function Size() {
 
 /** A summary that screen readers announce when it changes. */
 function Headline() {
-  const leader = leaders.value.get(group.value);
-  if (chart.value?.name !== "peer" || isCutOff.value) return null;
+  const known = knowledge.value.leadership(group.value);
+  if (chart.value?.name !== "peer" || known.kind === "unknown") return null;
+  const leader = known.kind === "led" ? known.peer : undefined;
   const epoch = leader?.context["epoch"];
   const text =
     leader === undefined

@@ -83,7 +83,7 @@ function StoryOf({ story, isOpen }: { readonly story: ElectionExplanation; reado
             >
               {line.text}
               {line.durationMs !== undefined && (
-                <span class="hint" data-duration>{` after ${durationText(line.durationMs)}`}</span>
+                <span class="hint" data-duration>{` (after ${durationText(line.durationMs)})`}</span>
               )}
             </button>
           </li>

@@ -59,14 +59,19 @@ export function Action({ operator, verb, label, args = {}, loss }: ActionProps) 
       <button
         type="button"
         data-action={verb}
-        disabled={isBusy}
+        aria-disabled={isBusy}
         onClick={loss === undefined ? run : () => (isAsking.value = true)}
       >
         {label}
       </button>
     );
   return (
-    <div class="joint buttons" role="alertdialog" aria-label={label}>
+    <div
+      class="joint buttons"
+      role="alertdialog"
+      aria-label={label}
+      onKeyDown={({ key }) => key === "Escape" && (isAsking.value = false)}
+    >
       <p>{`This changes ${operator.name} for good. ${loss}`}</p>
       <button type="button" ref={focus} onClick={() => (isAsking.value = false)}>
         Cancel
@@ -98,7 +103,7 @@ export function SendForm({ operator, events }: Readonly<{ operator: Operator; ev
         value={typed.value}
         onInput={(event) => (typed.value = event.currentTarget.value)}
       />
-      <button type="submit" data-action="send" disabled={operator.outcome.value?.phase === "running"}>
+      <button type="submit" data-action="send" aria-disabled={operator.outcome.value?.phase === "running"}>
         Send
       </button>
       {events.length > 0 && (

@@ -1,13 +1,13 @@
 /** Lists the actors of a kind in pages, by status, state, id and term of the index. */
-import { type Signal, useSignal } from "@preact/signals";
+import { computed, useSignal } from "@preact/signals";
 import { type ActorCensus, type ActorFilter, actorFilters, actorsPerPage } from "../../cluster/actor-views.ts";
 import { listedState } from "./durable-state.ts";
 import { Problem, type Reply } from "../widgets/reply.tsx";
-import { go, route } from "../state/route.ts";
+import { go, route, setParams } from "../state/route.ts";
 import { durationText } from "../widgets/text.ts";
 import { TableHead } from "../widgets/widgets.tsx";
 
-export type ListQuery = {
+type ListQuery = {
   readonly filter: ActorFilter;
   readonly text: string;
   readonly page: number;
@@ -25,11 +25,21 @@ const filterNames: Readonly<Record<ActorFilter, string>> = {
   dropped: "with drops",
 };
 
-export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensus>; query: Signal<ListQuery> }>) {
-  const ask = (change: Partial<ListQuery>): void => void (query.value = { ...query.value, page: 0, ...change });
+export const query = computed((): ListQuery => {
+  const { status, id = "", page, term } = route.value.params;
+  const filter = actorFilters.find((one) => one === status) ?? "all";
+  return { filter, text: id, page: Math.max(0, parseInt(page ?? "") || 0), ...(term && { index: term }) };
+});
+
+function ask(change: Partial<ListQuery>): void {
+  const { filter, text, page, index = "" } = { ...query.value, page: 0, ...change };
+  setParams({ status: filter === "all" ? "" : filter, id: text, page: page === 0 ? "" : String(page), term: index });
+}
+
+export function DurableList({ reply }: Readonly<{ reply: Reply<ActorCensus> }>) {
   const { index = "" } = query.value;
   // The field stays after a refused term, so that the term can be corrected.
-  const termField = (index !== "" || reply.result?.isIndexed === true) && <TermField term={index} ask={ask} />;
+  const termField = (index !== "" || reply.result?.isIndexed === true) && <TermField term={index} />;
   if (reply.result === undefined)
     return (
       <section class="pane durable" aria-label="Ids">
@@ -95,7 +105,7 @@ export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensu
         />
       </form>
       <Rows key={page} rows={rows} />
-      <Pages {...reply.result} ask={ask} />
+      <Pages {...reply.result} />
       <p class="hint">{`Counted and listed ${ageMs < recentMs ? "just now" : `${durationText(ageMs)} ago`}.`}</p>
       {unlisted > 0 && <p class="problem">{`${number(unlisted)} actors are not listed: see quorate actors list.`}</p>}
     </section>
@@ -103,7 +113,7 @@ export function DurableList({ reply, query }: Readonly<{ reply: Reply<ActorCensu
 }
 
 /** A term matches only as a whole, so it is asked for on Enter, and not with each letter. */
-function TermField({ term, ask }: Readonly<{ term: string; ask: (change: Partial<ListQuery>) => void }>) {
+function TermField({ term }: Readonly<{ term: string }>) {
   const typed = useSignal(term);
   return (
     <form
@@ -131,7 +141,7 @@ function TermField({ term, ask }: Readonly<{ term: string; ask: (change: Partial
   );
 }
 
-function Pages({ rows, page, matches, ask }: ActorCensus & { readonly ask: (change: Partial<ListQuery>) => void }) {
+function Pages({ rows, page, matches }: ActorCensus) {
   const first = page * actorsPerPage;
   return (
     <p class="buttons">
@@ -155,7 +165,7 @@ function Rows({ rows }: Pick<ActorCensus, "rows">) {
     <div class="actor-rows">
       <table hidden={rows.length === 0}>
         <TableHead columns={["id", "state", "idle for"]} />
-        <tbody>
+        <tbody data-list>
           {rows.map(({ id, status, state, atMs, isFailing }) => (
             <tr key={id} data-actor={id} aria-current={id === route.value.node || undefined}>
               <th scope="row">

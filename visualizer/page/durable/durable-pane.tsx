@@ -1,19 +1,19 @@
 /** The tab "Actors": the durable actors of an ensemble. Ids, states and contexts are rendered only as text. */
-import { batch, useSignal } from "@preact/signals";
+import { batch, computed } from "@preact/signals";
 import { useEffect, useLayoutEffect } from "preact/hooks";
 import type { ActorCensus, ActorView, KindChart } from "../../cluster/actor-views.ts";
 import { follow } from "../chart/camera.ts";
 import { ChartPane } from "../chart/chart-pane.tsx";
 import { DurableActor } from "./durable-actor.tsx";
 import { DurableDrops } from "./durable-drops.tsx";
-import { DurableList, type ListQuery } from "./durable-list.tsx";
+import { DurableList, query } from "./durable-list.tsx";
 import { durableActor, durableChart, type KindName, listedState, tallies } from "./durable-state.ts";
 import { FailingList, useFailingActors } from "./failing-list.tsx";
 import { refit } from "../chart/fit.ts";
 import { isHeatShown } from "../chart/heat.ts";
 import { hello, isLive } from "../state/model.ts";
 import { Problem, useReply } from "../widgets/reply.tsx";
-import { go, route } from "../state/route.ts";
+import { go, route, setParams } from "../state/route.ts";
 import { store, stores } from "../state/selection.ts";
 import { Choice } from "../widgets/widgets.tsx";
 import "../styles/durable.css";
@@ -74,17 +74,24 @@ export function DurablePane() {
 
 /** What a person has opened within one actor: a child machine, one of its instances, and an entry of the history. */
 interface Focus {
-  readonly id: string | null;
   readonly src: readonly string[];
   readonly member?: string | undefined;
   readonly step?: number | undefined;
 }
 
+const opened = computed((): Focus => {
+  const { child, member, step } = route.value.params;
+  const src = new URLSearchParams(child).getAll("src");
+  return { src, member: member || undefined, step: step ? Number(step) : undefined };
+});
+
+function open({ src, member = "", step }: Focus): void {
+  setParams({ child: String(new URLSearchParams(src.map((one) => ["src", one]))), member, step: String(step ?? "") });
+}
+
 function Kind({ ensemble, kind }: KindName) {
   const id = route.value.node;
-  const query = useSignal<ListQuery>({ filter: "all", text: "", page: 0 });
-  const opened = useSignal<Focus>({ id, src: [] });
-  const focus: Focus = opened.value.id === id ? opened.value : { id, src: [] };
+  const focus = opened.value;
   const { src } = focus;
   const census = useReply<ActorCensus>(
     "actors.count",
@@ -107,13 +114,14 @@ function Kind({ ensemble, kind }: KindName) {
 
   useEffect(() => {
     if (src.length > 0 && focus.member === undefined && instance !== undefined)
-      opened.value = { ...focus, member: instance.address };
+      open({ ...focus, member: instance.address });
   }, [instance?.address]);
   useLayoutEffect(() => {
-    const open = (next: readonly string[]): void => void (opened.value = { id: route.peek().node, src: next });
     isHeatShown.value = false;
     durableChart.value =
-      chart.result === undefined ? null : { ...chart.result, name: [kind, ...src].join("-"), source, open };
+      chart.result === undefined
+        ? null
+        : { ...chart.result, name: [kind, ...src].join("-"), source, open: (next) => open({ src: next }) };
   }, [chart.result]);
   useLayoutEffect(
     () => void (tallies.value = src.length === 0 ? (census.result?.states ?? []) : []),
@@ -133,7 +141,7 @@ function Kind({ ensemble, kind }: KindName) {
 
   return (
     <>
-      <DurableList reply={census} query={query} />
+      <DurableList reply={census} />
       {chart.problem === undefined ? (
         <ChartPane />
       ) : (
@@ -148,8 +156,8 @@ function Kind({ ensemble, kind }: KindName) {
           reply={actor}
           member={member}
           step={focus.step}
-          showStep={(step) => (opened.value = { ...focus, step })}
-          showMember={(one) => (opened.value = { id, src: one.src, member: one.address })}
+          showStep={(step) => open({ ...focus, step })}
+          showMember={(one) => open({ src: one.src, member: one.address })}
         />
       )}
     </>
@@ -161,6 +169,5 @@ function clearChart(): void {
     durableChart.value = null;
     durableActor.value = null;
     tallies.value = [];
-    listedState.value = "";
   });
 }

@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import type { KindChart, StateCensus } from "../../cluster/actor-views.ts";
 import type { ActorNow } from "../../history/stream.ts";
+import { textParam } from "../state/route.ts";
 
 export type KindName = { readonly ensemble: string; readonly kind: string };
 
@@ -17,8 +18,8 @@ export const durableChart = signal<DurableChart | null>(null);
 export const durableActor = signal<(ActorNow & { readonly hasCrashed: boolean }) | null>(null);
 export const tallies = signal<readonly StateCensus[]>([]);
 /** The path of the state whose actors are listed, or empty for all. */
-export const listedState = signal("");
+export const listedState = textParam("state");
 
 export function toggleListed(path: string): void {
-  listedState.value = listedState.peek() === path ? "" : path;
+  listedState.value = listedState.value === path ? "" : path;
 }

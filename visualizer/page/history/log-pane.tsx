@@ -1,16 +1,17 @@
 /** The log pane shows the filtered entries as lines, newest first. */
 import { reads } from "../state/reads.ts";
-import { computed, signal } from "@preact/signals";
-import { filterFields, parseFilter } from "../../history/filter.ts";
-import { groupOf, groupOfRecord, isMove, nameOf } from "../../history/active-state.ts";
+import { computed } from "@preact/signals";
+import { filterFields } from "../../history/filter.ts";
+import { groupOf, isMove, nameOf } from "../../history/active-state.ts";
 import { annotationOf, childErrorOf, isIgnored } from "../../application/step-outcome.ts";
-import { isTask } from "../../application/task-chart.ts";
-import type { StreamEntry, LogEntry } from "../../history/stream.ts";
-import { charts, cursor, hello, isLive, look, missed, moves, news, slowStretch } from "../state/model.ts";
+import { inOrderOfTime, joinedLines, matcherOf } from "../../history/lines.ts";
+import { type StreamEntry, type LineQuery, type LogEntry, simulatedCluster } from "../../history/stream.ts";
+import { charts, cursor, first, hello, isLive, look, missed, news, slowMaterial, tailEntries } from "../state/model.ts";
 import { chart, chartGroup, chosenActor, isProgram } from "../state/selection.ts";
-import { memo } from "../widgets/memo.ts";
-import { go, route } from "../state/route.ts";
-import { entryText, eventText, guardText, timeText, wayText } from "../widgets/text.ts";
+import { memo, steady } from "../widgets/memo.ts";
+import { flagParam, go, route } from "../state/route.ts";
+import { searchFor } from "../state/searches.ts";
+import { entryText, eventText, guardText, lineText, timeText, wayText } from "../widgets/text.ts";
 import { Author, Checkbox } from "../widgets/widgets.tsx";
 import { Windowed } from "../widgets/windowed.tsx";
 import { countText } from "../../episodes/episode.ts";
@@ -18,68 +19,55 @@ import { play } from "../replay/replay.ts";
 import { actorNames } from "../application/names.ts";
 
 const rowHeight = 28;
-const maxSkewMs = 2000;
 const maxReplayed = 100;
 
-const isEveryStepShown = signal(false);
-
-export const filter = computed(() => {
-  const names = actorNames.value;
-  return parseFilter(route.value.filter, isProgram.value ? (path) => names.aliasesOf(path) : undefined);
-});
+const isEveryStepShown = flagParam("steps");
 
 /** Beside a chart, the log shows only that chart's entries. In its own view it shows all of them. */
+const query = steady((): LineQuery => ({
+  filter: route.value.filter,
+  lists: isProgram.value || isEveryStepShown.value ? "steps" : "moves",
+  ...(!isProgram.value &&
+    route.value.view !== "log" && { chart: { machine: chart.value?.name ?? "", group: chartGroup.value } }),
+}));
+
+const found = searchFor(
+  computed(() => {
+    const { filter, lists, chart: beside } = query.value;
+    // The page has the moves of one chart without asking.
+    return filter === "" && lists === "moves" && beside !== undefined ? null : query.value;
+  }),
+);
+
 const matching = computed<readonly StreamEntry[]>(() => {
-  const isWhole = route.value.view === "log";
-  const name = chart.value?.name;
-  const isWanted = (entry: StreamEntry): boolean => {
-    if (!filter.value(entry)) return false;
-    if (entry.what !== "record") return isWhole || (entry.what === "note" && entry.kind !== "lapse");
-    const { record } = entry;
-    if (isProgram.value) return record.kind !== "snapshot" && !isTask(record);
-    if (record.kind === "snapshot" || (!isEveryStepShown.value && !isMove(record))) return false;
-    return isWhole || (record.machine === name && groupOfRecord(record) === chartGroup.value);
-  };
   reads(news.value);
   // Heartbeats and messages add no line to a list of moves.
-  const here = isProgram.value || isEveryStepShown.value || !isLive.value ? slowStretch.value : slowStretch.peek();
-  const from = here[0]?.serial ?? 0;
-  const older = isEveryStepShown.value ? [] : moves.value.filter(({ serial }) => serial < from);
-  const newer = isLive.value ? [] : moves.value.filter(({ serial }) => serial > (here.at(-1)?.serial ?? 0));
-  const wanted = [older, here, newer].flatMap((part: readonly StreamEntry[]) => part.filter(isWanted));
-  // Nodes send their records in batches, so the order of arrival is not the order of events. The simulator skews its
-  // clocks on purpose.
-  return isProgram.value || hello.value.mode === "recording"
-    ? wanted
-    : wanted.sort((a, b) => sortTime(a) - sortTime(b));
+  const own = query.value.lists === "steps" || !isLive.value ? slowMaterial.value : slowMaterial.peek();
+  const held = found.value?.entries.filter(({ serial }) => serial >= first.value.serial);
+  const rest = found.value === null ? own : tailEntries().filter(({ serial }) => serial > found.value!.serial);
+  const wanted = joinedLines(held ?? [], rest.filter(matcherOf(query.value, lineText.value)));
+  // The simulator skews its clocks on purpose.
+  return isProgram.value || hello.value.cluster === simulatedCluster ? wanted : inOrderOfTime(wanted);
 });
-
-/** A node's own time orders its records, unless its clock is so far off that their arrival is the better guide. */
-function sortTime(entry: StreamEntry): number {
-  return entry.what === "record" && Math.abs(entry.record.at - entry.time) < maxSkewMs ? entry.record.at : entry.time;
-}
-
-/** Returns the listed entries, oldest first, for stepping through them. */
-export function listed(): readonly StreamEntry[] {
-  return matching.peek();
-}
 
 /** The previous result is kept, so that unchanged lines give the same array. */
 let lastLines: readonly StreamEntry[] = [];
-const lines = computed(() => {
+/** The listed entries, oldest first. */
+export const listed = computed(() => {
   const next = matching.value;
   if (next.length !== lastLines.length || next.some((entry, at) => entry !== lastLines[at])) lastLines = next;
   return lastLines;
 });
 
 export function LogPane() {
-  const entries = lines.value;
+  const entries = listed.value;
   const newestFirst = entries.toReversed();
   const at = cursor.value;
   return (
     <section class="pane log" aria-label="Log of transitions">
       <h2>
         Transitions <span class="count">{entries.length}</span>
+        {found.value?.isCut === true && <span class="hint">older ones need a narrower filter</span>}
         <ReplayButton />
         {!isProgram.value && <Checkbox label="steps inside states too" state={isEveryStepShown} />}
       </h2>
@@ -96,7 +84,9 @@ export function LogPane() {
         empty={
           route.value.filter === ""
             ? `Nothing has moved yet. ${isProgram.value ? "Use the application, or send an event." : "The steps of this chart appear here."}`
-            : "No line matches. Shorten the filter."
+            : found.value === null
+              ? "Searching …"
+              : "No line matches. Shorten the filter."
         }
         onKeyDown={takeKey}
         reveal={at === null ? -1 : newestFirst.findIndex(({ serial }) => serial === at)}
@@ -129,7 +119,7 @@ let keeper: HTMLElement | null = null;
 function takeKey(event: KeyboardEvent): void {
   const step = keySteps.get(event.key);
   if (step === undefined || event.altKey || event.ctrlKey || event.metaKey) return;
-  const rows = lines.peek().toReversed();
+  const rows = listed.peek().toReversed();
   const focused = (event.target as HTMLElement).closest<HTMLElement>("[data-log]")?.dataset["log"];
   const from = rows.findIndex(({ serial }) => serial === (focused === undefined ? cursor.peek() : Number(focused)));
   const next = rows[Math.max(0, Math.min(rows.length - 1, from + step))];
@@ -155,7 +145,7 @@ function takeFocus(button: HTMLElement | null): void {
 function ReplayButton() {
   const { view } = route.value;
   if (view !== "chart" && !(isProgram.value && view !== "sequence")) return null;
-  const own = lines.value.filter(
+  const own = listed.value.filter(
     (entry): entry is LogEntry =>
       entry.what === "record" &&
       entry.record.kind === "step" &&

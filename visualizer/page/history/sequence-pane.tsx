@@ -1,21 +1,25 @@
 /** A sequence diagram of the messages between nodes, in causal order, with one lane for each node. */
 import { computed, signal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { isMove } from "../../history/active-state.ts";
+import { groupOf, isMove } from "../../history/active-state.ts";
 import { actorSequenceOf, outsideLane } from "../../application/actor-sequence.ts";
 import { isOfGroup, isPolling, isRoutine, sequenceOf, type SequenceRow, countSkipped } from "../../cluster/sequence.ts";
 import { actorNames } from "../application/names.ts";
 import { fitLanes, type Lanes, sharedLane } from "../../cluster/lanes.ts";
-import type { StreamEntry } from "../../history/stream.ts";
-import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch } from "../state/model.ts";
-import { actors, ensembles, group, isProgram } from "../state/selection.ts";
+import { parseFilter } from "../../history/filter.ts";
+import { joinedLines, matcherOf } from "../../history/lines.ts";
+import type { LineQuery, StreamEntry } from "../../history/stream.ts";
+import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch, tailEntries } from "../state/model.ts";
+import { actors, chosenEnsemble, ensembles, isProgram, storeEnsembles, stores } from "../state/selection.ts";
 import { steady } from "../widgets/memo.ts";
 import { Paced } from "../state/pace.ts";
 import { colourOf } from "../widgets/palette.ts";
-import { filter, FilterBox } from "./log-pane.tsx";
+import { FilterBox, listed } from "./log-pane.tsx";
 import { reads } from "../state/reads.ts";
-import { route, go } from "../state/route.ts";
-import { eventText, timeText, wayText } from "../widgets/text.ts";
+import { flagParam, route, go } from "../state/route.ts";
+import { searchFor } from "../state/searches.ts";
+import { storeNameOf } from "../state/shards.ts";
+import { eventText, lineText, timeText, wayText } from "../widgets/text.ts";
 import { Checkbox, Choice } from "../widgets/widgets.tsx";
 import { Windowed } from "../widgets/windowed.tsx";
 
@@ -40,8 +44,8 @@ const maxLiveEntries = 300;
 const screenful = 32;
 
 const paneWidth = signal(Infinity);
-const areHeartbeatsShown = signal(false);
-const isEverythingShown = signal(false);
+const areHeartbeatsShown = flagParam("heartbeats");
+const isEverythingShown = flagParam("all");
 
 /** The shown entries. While the diagram is live, they are renewed only once a second. */
 const entries = computed(() => {
@@ -51,21 +55,44 @@ const entries = computed(() => {
     : { all: slowMaterial.value, here: slowStretch.value };
 });
 
+/** The name in the address, or else the first store. A keyspace stands for all of its shards. */
+const owner = computed(() => route.value.group ?? storeNameOf(chosenEnsemble.value));
+const owners = computed(() =>
+  owner.value === storeNameOf(chosenEnsemble.value) ? storeEnsembles.value : [owner.value],
+);
+
 const members = steady(() =>
   actors.value
-    .filter(({ actor }) => actor.startsWith(`peer:${route.value.group ?? group.value}/`))
+    .filter(({ machine, actor }) => machine === "peer" && owners.value.includes(groupOf(actor)))
     .map(({ node }) => node),
 );
 
+const query = steady((): LineQuery | null => {
+  const { view, filter } = route.value;
+  const lists = areHeartbeatsShown.value ? "heartbeats" : "messages";
+  return view === "sequence" && filter !== "" && !isProgram.value ? { filter, lists } : null;
+});
+const found = searchFor(query);
+
+/** Returns the matches among all that the inspector holds, once it has answered. */
+function matches(): readonly StreamEntry[] | undefined {
+  const [wanted, answer] = [query.value, found.value];
+  if (wanted === null || answer === null) return undefined;
+  const newer = tailEntries().filter(({ serial }) => serial > answer.serial);
+  return joinedLines(answer.entries, newer.filter(matcherOf(wanted, lineText.value)));
+}
+
+/** Returns the entries of the rows, for stepping through them. */
+export function sequenceEntries(): readonly StreamEntry[] {
+  return [...new Set(sequence.peek().rows.map(({ entry }) => entry))];
+}
+
 const sequence = computed(() => {
-  const holds = filter.value;
-  if (isProgram.value) {
-    const steps = slowStretch.value.filter(holds).slice(-maxEntries);
-    return { ...actorSequenceOf(steps, { event: eventText, outcome: wayText }), skipped: 0 };
-  }
-  const owner = route.value.group ?? group.value;
+  if (isProgram.value)
+    return { ...actorSequenceOf(listed.value.slice(-maxEntries), { event: eventText, outcome: wayText }), skipped: 0 };
+  const holds = parseFilter(route.value.filter, lineText.value);
   const isWanted = (entry: StreamEntry, own: string): boolean => {
-    if (!isOfGroup(entry, own, owner) || !holds(entry)) return false;
+    if (!isOfGroup(entry, own, owners.value) || !holds(entry)) return false;
     if (entry.what !== "record" || isEverythingShown.value) return true;
     const { record } = entry;
     return (
@@ -73,8 +100,9 @@ const sequence = computed(() => {
     );
   };
   const { all, here } = entries.value;
+  const matching = matches();
   const diagramOf = (part: readonly StreamEntry[]) => {
-    const { lanes, rows } = sequenceOf(part, isWanted, here[0]?.serial ?? 0);
+    const { lanes, rows } = sequenceOf(part, isWanted, matching === undefined ? (here[0]?.serial ?? 0) : Infinity);
     // The lanes of members keep their positions, even if they have no messages.
     const own = [...new Set([...members.value, ...lanes.filter((lane) => nodes.value.has(lane))])].sort();
     return {
@@ -82,7 +110,7 @@ const sequence = computed(() => {
       rows: rows.filter((row) => areHeartbeatsShown.value || !row.isHeartbeat),
     };
   };
-  const material = newestUpTo(all, cursor.value);
+  const material = newestUpTo(matching ?? all, cursor.value);
   const skipped = countSkipped(material);
   // Under load all rows are replaced each second, so one screen of them is enough.
   const few =
@@ -136,8 +164,8 @@ export function SequencePane() {
         <div class="buttons">
           <Choice
             label="Ensemble"
-            names={ensembles.value}
-            chosen={route.value.group ?? group.value}
+            names={[...new Set([...stores.value, ...ensembles.value])]}
+            chosen={owner.value}
             choose={(name) => go({ group: name })}
           />
           <FilterBox />

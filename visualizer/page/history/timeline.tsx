@@ -21,6 +21,8 @@ import {
   tailEntries,
 } from "../state/model.ts";
 import { listed } from "./log-pane.tsx";
+import { sequenceEntries } from "./sequence-pane.tsx";
+import { route } from "../state/route.ts";
 import { timeText } from "../widgets/text.ts";
 
 /** The maximum number of marks, beyond which they would overlap. */
@@ -59,10 +61,10 @@ export function Timeline({ children }: { readonly children: ComponentChildren })
         >
           {isLive.value ? "Pause" : isRecording ? "To the end" : "Live"}
         </button>
-        <button type="button" aria-label="Step back" onClick={() => stepBy(-1)}>
+        <button type="button" aria-label="Step back" data-repeats onClick={() => stepBy(-1)}>
           ◂
         </button>
-        <button type="button" aria-label="Step forward" onClick={() => stepBy(1)}>
+        <button type="button" aria-label="Step forward" data-repeats onClick={() => stepBy(1)}>
           ▸
         </button>
         <span class="moment" role="status" data-moment={cursor.value ?? "live"}>
@@ -121,7 +123,7 @@ function MarkList({ list }: { readonly list: readonly TimelineMark[] }) {
     <select
       class="mark-list"
       aria-label="Go to a mark"
-      value=""
+      value={list.some(({ serial }) => serial === cursor.value) ? cursor.value! : ""}
       onChange={(event) => {
         const serial = Number(event.currentTarget.value);
         if (serial > 0) lookAt(serial);
@@ -137,9 +139,9 @@ function MarkList({ list }: { readonly list: readonly TimelineMark[] }) {
   );
 }
 
-/** Moves to the next or the previous line of the log. */
+/** Moves to the next or the previous line of the log, or row of the sequence. */
 function stepBy(direction: 1 | -1): void {
-  const entries = listed();
+  const entries = route.peek().view === "sequence" ? sequenceEntries() : listed.peek();
   const at = cursor.peek() ?? Infinity;
   const index = entries.findIndex(({ serial }) => serial === at);
   // Lines are ordered by time, which is not always the order of their serials.

@@ -1,7 +1,7 @@
 /** What the nodes' picture shows: the displayed moment, or else the current scene of a replay. */
 import { nodeOf } from "#protocol/identifiers";
 import { grouped } from "../../chart/boxes.ts";
-import { areConnected, isRunning, largestGroup, type NodeCondition } from "../../cluster/faults.ts";
+import { areConnected, isRunning, type NodeCondition } from "../../cluster/faults.ts";
 import { theClient } from "../../cluster/traffic.ts";
 import { circumstancesAt } from "../../episodes/circumstances.ts";
 import { countText, type Episode, textsIn } from "../../episodes/episode.ts";
@@ -11,7 +11,7 @@ import { groupOf, placeOf } from "../../history/active-state.ts";
 import { position, replayed, scene, scenes } from "../replay/replay.ts";
 import { keyCounts } from "../state/key-counts.ts";
 import { members, nodeNames } from "../state/members.ts";
-import { faults, hello, isCutOff, marks, nodeCondition, phase } from "../state/model.ts";
+import { hello, isCutOff, knowledge, marks, nodeCondition, phase } from "../state/model.ts";
 import { actors as allActors, chosenEnsemble, leaders } from "../state/selection.ts";
 import { steady } from "../widgets/memo.ts";
 
@@ -73,7 +73,8 @@ function liveCast(): Cast {
     const keys = count === undefined ? "" : countText(count, "key");
     return { name, condition: nodeCondition(name), state, keys, isActing: false, hasVoted: false };
   };
-  const tally = tallyOf([own], largestGroup(faults.value, running), "can vote");
+  const voters = knowledge.value.voters(chosenEnsemble.value);
+  const tally = voters && tallyOf([own], voters, "can vote");
   return { ...seated([...own, ...nodeNames.value], describe), flights: [], tally };
 }
 

@@ -43,7 +43,7 @@ export function EpisodeList() {
       {list.length === 0 ? (
         <p class="empty">None yet. Puts, elections, exchanges and joins appear here, to be replayed step by step.</p>
       ) : (
-        <ol>
+        <ol data-list>
           {list.map((episode) => (
             <Item key={`${episode.kind} ${episode.end.serial}`} episode={episode} />
           ))}

@@ -36,7 +36,9 @@ let newest: Experiment | null = null;
 // What a button has reported may no longer hold once the faults have changed.
 presentFaults.subscribe(() => running.peek() === "" && (feedback.value = { ok: true }));
 // The switch between the charts does not cancel a replay that is about to begin.
-computed(() => JSON.stringify({ ...route.value, machine: null })).subscribe(() => (newest = awaited.value = null));
+computed(() => JSON.stringify({ ...route.value, machine: null, params: null })).subscribe(
+  () => (newest = awaited.value = null),
+);
 
 export async function run(experiment: Experiment): Promise<void> {
   const { name, args = {}, done, shows } = experiment;

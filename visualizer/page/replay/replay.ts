@@ -3,7 +3,7 @@ import { batch, computed, effect, signal } from "@preact/signals";
 import type { Episode } from "../../episodes/episode.ts";
 import { scenesOf } from "../../episodes/scenes.ts";
 import { timingOf } from "../../episodes/timing.ts";
-import { go, route } from "../state/route.ts";
+import { go, subject } from "../state/route.ts";
 
 export const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
@@ -122,4 +122,4 @@ effect(() => {
 });
 
 // Any other view, actor or moment ends the replay.
-route.subscribe(() => isSwitching || forget());
+subject.subscribe(() => isSwitching || forget());

@@ -58,7 +58,7 @@ export function Transcript() {
           Close
         </button>
       </h2>
-      <ol class={isPut ? "put-steps" : undefined}>
+      <ol data-list class={isPut ? "put-steps" : undefined}>
         {steps.map((one, at) => (
           <li
             key={at}

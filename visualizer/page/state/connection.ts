@@ -8,19 +8,21 @@ import {
   closeCodes,
   type CountsFrame,
   type DoneFrame,
+  type Found,
   type Layout,
+  type LineQuery,
   maxPageFrameBytes,
   type PageFrame,
   type ServerFrame,
   streamVersion,
   type Window,
 } from "../../history/stream.ts";
-import { forgetWorld, hasNoNodes, phase, take, useServer } from "./model.ts";
+import { forgetWorld, isSettled, phase, take, useServer } from "./model.ts";
 
 /** The server sends something each second: after this long the connection is dead. */
 const deadAfterMs = 5000;
 const retryMs = 2000;
-const noNodesAfterMs = 4000;
+const settledAfterMs = 4000;
 const answerWithinMs = 20_000;
 /** The timeout for a layout. It is long, because the server computes layouts one at a time, each with its own limit. */
 const layoutWithinMs = 300_000;
@@ -31,7 +33,7 @@ export function connect(): void {
   const opened = new WebSocket(`ws://${location.host}/stream`);
   socket = opened;
   let dog: ReturnType<typeof setTimeout> | undefined;
-  let noNodesTimer: ReturnType<typeof setTimeout> | undefined;
+  let settleTimer: ReturnType<typeof setTimeout> | undefined;
   const expectMore = (): void => {
     clearTimeout(dog);
     dog = setTimeout(() => opened.close(), deadAfterMs);
@@ -46,18 +48,20 @@ export function connect(): void {
     }
     if (frame.type === "snapshot") {
       phase.value = "open";
-      hasNoNodes.value = false;
-      clearTimeout(noNodesTimer);
-      noNodesTimer = setTimeout(() => (hasNoNodes.value = true), noNodesAfterMs);
+      isSettled.value = false;
+      clearTimeout(settleTimer);
+      settleTimer = setTimeout(() => (isSettled.value = true), settledAfterMs);
     }
     if ("id" in frame) settle(frame);
     else take(frame);
   });
   opened.addEventListener("close", (event) => {
     clearTimeout(dog);
-    clearTimeout(noNodesTimer);
+    clearTimeout(settleTimer);
     for (const { fail } of waiting.values()) fail(new Error("The connection to the inspector was lost."));
     waiting.clear();
+    // No pane may see the empty world of an open page.
+    if (["open", "connecting"].includes(phase.peek())) phase.value = "unreachable";
     forgetWorld();
     void retry(event.code);
   });
@@ -81,7 +85,7 @@ async function retry(code: number): Promise<void> {
 
 // ----------------------------------------------------------------------------------------------------------- questions
 
-type ServerAnswer = Window | CountsFrame | DoneFrame | Layout;
+type ServerAnswer = Window | Found | CountsFrame | DoneFrame | Layout;
 
 interface PendingQuestion {
   done(answer: ServerAnswer): void;
@@ -99,17 +103,22 @@ function settle(answer: ServerAnswer): void {
 
 type PageQuestion = PageFrame extends infer Frame ? (Frame extends PageFrame ? Omit<Frame, "id"> : never) : never;
 
+/** Unlike `LOST`, the code of this error says that the inspector has done nothing. */
+function notSent(code: string, reason: string): Error {
+  return Object.assign(new Error(`${reason} Nothing was sent.`), { code });
+}
+
 function ask(question: PageQuestion, withinMs = answerWithinMs): Promise<ServerAnswer> {
   lastId += 1;
   const id = lastId;
   return new Promise((resolve, reject) => {
     if (socket?.readyState !== WebSocket.OPEN) {
-      reject(new Error("The page is not connected to the inspector."));
+      reject(notSent("UNAVAILABLE", "The page is not connected to the inspector."));
       return;
     }
     const text = JSON.stringify({ ...question, id });
     if (new TextEncoder().encode(text).length > maxPageFrameBytes) {
-      reject(new Error(`The page sends at most ${maxPageFrameBytes} bytes at once.`));
+      reject(notSent("INVALID_ARGUMENT", `The page sends at most ${maxPageFrameBytes} bytes at once.`));
       return;
     }
     const timer = setTimeout(() => {
@@ -142,6 +151,14 @@ export async function askCounts(of: "here" | "file"): Promise<CountsFrame> {
   return answer;
 }
 
+/** @returns null if the inspector does not answer. */
+export async function askSearch(query: LineQuery, after: number): Promise<Found | null> {
+  const answer = await ask({ type: "search", query, after }).catch(() => null);
+  return answer?.type === "search" ? answer : null;
+}
+
+export const askMermaid = (machine: string) => ask({ type: "mermaid", machine }) as Promise<DoneFrame>;
+
 /** Requests a layout, and never rejects. @returns null if the server has none. */
 export async function askLayout(machine: string, view: ChartView): Promise<Drawing | null> {
   const answer = await ask({ type: "layout", machine, view }, layoutWithinMs).catch(() => null);
@@ -167,6 +184,7 @@ export async function command(
     if (answer.type === "done") return answer;
     return { ok: false, result: null, code: "FAILED", message: "The inspector answered something else." };
   } catch (error) {
-    return { ok: false, result: null, code: "LOST", message: error instanceof Error ? error.message : String(error) };
+    const { code = "LOST", message } = error as Error & { readonly code?: string };
+    return { ok: false, result: null, code, message };
   }
 }

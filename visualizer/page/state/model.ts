@@ -2,6 +2,7 @@
 import { reads } from "./reads.ts";
 import { batch, computed, signal } from "@preact/signals";
 import { isMessageRecord } from "../../cluster/causes.ts";
+import { Knowledge } from "../../cluster/knowledge.ts";
 import { StreamHistory } from "../../history/history.ts";
 import { isMilestone, newestMilestones } from "../../history/milestones.ts";
 import type {
@@ -34,8 +35,8 @@ export const phase = signal<Phase>("connecting");
 export const hello = signal(opening.hello);
 export const link = signal<"connected" | "disconnected" | "closed">("connected");
 export const charts = signal(opening.definitions.machines);
-/** True once a snapshot has come and some seconds have passed without any node. */
-export const hasNoNodes = signal(false);
+/** True once a snapshot has come, and the nodes have had some seconds to answer. */
+export const isSettled = signal(false);
 /** Records that the page or its server left out, since the page was opened. */
 export const missed = signal(0);
 
@@ -144,6 +145,7 @@ export const selected = computed<StreamEntry | null>(() => {
 interface ShownState {
   readonly nodes: ReadonlyMap<string, NodeNow>;
   readonly actors: ReadonlyMap<string, ActorNow>;
+  readonly remembered: readonly ActorNow[];
   readonly faults: Faults;
 }
 
@@ -155,6 +157,7 @@ export const world = computed<ShownState>(() => {
   return {
     nodes: new Map(shownWorld.nodes),
     actors: new Map(shownWorld.actors),
+    remembered: shownWorld.remembered,
     faults: faultsOf(shownWorld),
   };
 });
@@ -241,6 +244,7 @@ function name(at: string | null): void {
 }
 
 export function look(entry: StreamEntry): void {
+  pastProblem.value = "";
   if (historyOf(entry.serial) === null) fetchPast({ serial: entry.serial });
   cursor.value = entry.serial;
   name(nameOf(entry));
@@ -258,6 +262,7 @@ export function lookAt(serial: number): void {
 export function lookNow(): void {
   cursor.value = null;
   past.value = null;
+  pastProblem.value = "";
   name(null);
 }
 
@@ -278,9 +283,10 @@ function fetchPast(what: Parameters<AskPast>[0]): void {
   pastProblem.value = "";
   askPast(what).then(
     (found) => {
-      if (found === null)
-        pastProblem.value = "The inspector no longer has this moment: it keeps the newest entries only.";
-      else past.value = found.history;
+      if (found === null) {
+        lookNow();
+        pastProblem.value = "The inspector no longer has that moment, so the page shows the newest one.";
+      } else past.value = found.history;
       if (found !== null && "at" in what) cursor.value = found.serial;
     },
     (error: unknown) => (pastProblem.value = error instanceof Error ? error.message : String(error)),
@@ -305,6 +311,7 @@ function lookAtRoute(): void {
 }
 
 route.subscribe(({ at }) => {
+  pastProblem.value = "";
   if (at === null && cursor.peek() !== null) cursor.value = null;
   if (at === ownAt) return;
   ownAt = at;
@@ -435,9 +442,24 @@ export function forgetWorld(): void {
   // A program that serves its own page takes the connection with it when it crashes.
   for (const node of live.nodes.values())
     advance({ what: "node", node: { ...node, state: "gone" }, serial: tail.last, time: Date.now() });
-  live = new InspectedState();
+  live = new InspectedState({ nodes: [], actors: [], remembered: live.remembered });
   liveVersion.value += 1;
 }
 
-/** Whether the inspector has lost NATS. The silence of a node then says nothing about that node. */
-export const isCutOff = computed(() => hello.value.mode === "live" && isLive.value && link.value !== "connected");
+/** What the page lacks to hear the nodes now. Their silence then says nothing about them. */
+export const lacks = computed(() => {
+  if (phase.value !== "open" && phase.value !== "connecting") return "the inspector";
+  return hello.value.mode === "live" && link.value !== "connected" ? "NATS" : "";
+});
+
+/** Whether nothing is known of the displayed moment. */
+export const isCutOff = computed(() => isLive.value && lacks.value !== "");
+
+export const knowledge = computed(
+  () =>
+    new Knowledge({
+      ...world.value,
+      lacks: isCutOff.value ? lacks.value : "",
+      isSettled: isLive.value && (isSettled.value || hello.value.mode === "recording"),
+    }),
+);

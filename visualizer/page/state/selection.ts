@@ -1,20 +1,20 @@
 /** Which chart is shown, and which actors are on it. */
 import { computed, effect } from "@preact/signals";
 import type { EnsembleSize } from "#protocol/consensus/size";
-import type { LocksReport } from "#protocol/trace";
-import { groupOf, locksMachine, nameOf, placeOf, usersFirst } from "../../history/active-state.ts";
+import { groupOf, nameOf, usersFirst } from "../../history/active-state.ts";
 import { placementCommand, type PlacementView } from "../../cluster/placement-view.ts";
+import { LineText } from "../../history/line-text.ts";
 import type { ActorNow, LogEntry, MachineChart } from "../../history/stream.ts";
 import { command } from "./connection.ts";
 import { steady } from "../widgets/memo.ts";
-import { charts, cursor, departed, hello, moves, nodes, world, phase } from "./model.ts";
+import { charts, cursor, departed, hello, knowledge, moves, nodes, world, phase } from "./model.ts";
 import { go, route } from "./route.ts";
 import { notShards, storeNameOf } from "./shards.ts";
 import { isTask } from "../../application/task-chart.ts";
 import { played, tests } from "../application/tests.ts";
 import { isWorkbench, simulated } from "../workbench/workbench.ts";
 import { durableActor, durableChart } from "../durable/durable-state.ts";
-import { listed, members, surveyedEnsembles } from "./members.ts";
+import { members, surveyedEnsembles } from "./members.ts";
 import { lastExchanges } from "../../episodes/last-runs.ts";
 import { reads } from "./reads.ts";
 import { replayed, scene, scenes, transcribedMachine } from "../replay/replay.ts";
@@ -80,7 +80,7 @@ function withChosen(machine: string, names: readonly string[]): string[] {
 export const ensembles = steady(() => usersFirst(withChosen("peer", [...members.value.keys()])));
 
 /** A change of this value calls for a new survey. */
-const answering = steady(() => [groupsOf("peer"), listed.value.length]);
+const answering = steady(() => [groupsOf("peer"), knowledge.value.members.size]);
 
 effect(() => {
   reads(answering.value, nodes.value);
@@ -140,24 +140,16 @@ export const chartGroup = computed(() =>
 /** Unlike `group`, this is an ensemble whichever machine is chosen. */
 export const chosenEnsemble = computed(() => chosenAmong(ensembles.value));
 
-/** The leader of each ensemble. The higher epoch wins, because a partitioned leader may not know of its successor. */
-export const leaders = computed(() => {
-  const leading = actors.value.filter(({ machine, at }) => machine === "peer" && placeOf(at) === "leading");
-  leading.sort((a, b) => Number(a.context["epoch"]) - Number(b.context["epoch"]));
-  return new Map(leading.map((peer) => [groupOf(peer.actor), peer]));
+/** The known leaders. For an ensemble that is not listed here, `knowledge` tells whether it has none. */
+export const leaders = computed(() => knowledge.value.leaders);
+
+/** The ensembles that hold the keys of the chosen one's store: all shards of a keyspace. */
+export const storeEnsembles = steady(() => {
+  const own = ensembles.value.filter((name) => storeNameOf(name) === storeNameOf(chosenEnsemble.value));
+  return own.length > 0 ? own : [chosenEnsemble.value];
 });
 
-/** Only a leader knows the locks. Without one, this is empty. */
-export const locks = steady<LocksReport>(() => {
-  const leader = nameOf(leaders.value.get(group.value)?.actor ?? "");
-  const report: LocksReport = {
-    sessions: 0,
-    held: 0,
-    locks: [],
-    ...world.value.actors.get(`${locksMachine}:${leader}`)?.context,
-  };
-  return { ...report, locks: report.locks.toSorted((a, b) => a.name.localeCompare(b.name)) };
-});
+export const locks = steady(() => knowledge.value.locks(storeEnsembles.value));
 
 /** The size that the ensemble's leader has reported last, or undefined. */
 export function sizeOf(ensemble: string): EnsembleSize | undefined {
@@ -171,7 +163,7 @@ export function sizeOf(ensemble: string): EnsembleSize | undefined {
 export const chosenLock = computed(() => {
   const fits = (kind: string): boolean => kind === "election" || chart.value?.name !== "candidate";
   const [wanted, wantedKind] = /^(\w+) .*/s.exec(route.value.node ?? "") ?? [];
-  return locks.value.locks.find(({ kind, name }) =>
+  return ("locks" in locks.value ? locks.value.locks : []).find(({ kind, name }) =>
     wantedKind !== undefined && fits(wantedKind) ? `${kind} ${name}` === wanted : fits(kind),
   );
 });
@@ -198,14 +190,13 @@ const running = computed(() =>
   actors.value.filter(({ machine, actor }) => machine === chart.value?.name && groupOf(actor) === chartGroup.value),
 );
 
-const exchanges = computed(() => {
-  if (!hasTokens.value || chart.value?.name !== "exchange" || replayed.value !== null) return [];
-  const until = cursor.value ?? Infinity;
-  return lastExchanges(
-    moves.value.filter(({ serial }) => serial <= until),
-    group.value,
-  );
-});
+export const movesSoFar = computed(() => moves.value.filter(({ serial }) => serial <= (cursor.value ?? Infinity)));
+
+const exchanges = computed(() =>
+  hasTokens.value && chart.value?.name === "exchange" && replayed.value === null
+    ? lastExchanges(movesSoFar.value, group.value)
+    : [],
+);
 
 /** On the chart of the exchange, the last run of each node that runs none now. The newest comes first. */
 export const lastRuns = computed(() =>
@@ -236,18 +227,9 @@ export const lastMove = computed(() =>
 
 export const lastTaken = steady(() => lastMove.value?.record.transitions ?? []);
 
-const transitions = computed(
-  () =>
-    new Map(
-      charts.value.flatMap(({ name, definition }) =>
-        definition.transitions.map((transition) => [`${name} ${transition.id}`, transition] as const),
-      ),
-    ),
-);
+const transitions = computed(() => new LineText(charts.value));
 
-export function findTransition(machine: string, id: string) {
-  return transitions.value.get(`${machine} ${id}`);
-}
+export const findTransition = (machine: string, id: string) => transitions.value.transition(machine, id);
 
 /** Says what a state of the shown chart is for. The text is empty if the chart does not tell. */
 export function purposeOf(path: string): string {

@@ -5,16 +5,23 @@ import type { Json } from "#protocol/trace";
 import { shorten } from "../../chart/text.ts";
 import { command } from "../state/connection.ts";
 import { hello, isLive } from "../state/model.ts";
+import { textParam } from "../state/route.ts";
 import { Checkbox, TableHead } from "../widgets/widgets.tsx";
+
+interface ShownValue {
+  readonly value?: Json;
+  /** The value as the command line writes it, if JSON would change it. */
+  readonly text?: string;
+  readonly hidden?: string;
+}
+
+export function valueText({ value = null, text = JSON.stringify(value), hidden }: ShownValue): string {
+  return hidden === undefined ? text : `(${hidden}, hidden without --show-values)`;
+}
 
 /** The reply to `kv.list`, as cli/inspect/inspector-commands.ts sends it. */
 type KeyListing = {
-  readonly entries: readonly {
-    readonly key: string;
-    readonly version: string;
-    readonly value?: Json;
-    readonly hidden?: string;
-  }[];
+  readonly entries: readonly (ShownValue & { readonly key: string; readonly version: string })[];
   readonly isCut: boolean;
   readonly omitsActors: boolean;
   readonly seen: string;
@@ -23,9 +30,9 @@ type KeyListing = {
 /** The delay before each request, so that typing and frequent writes cause few lists. */
 const pauseMs = 250;
 const retryMs = 2000;
+const prefix = textParam("prefix");
 
 export function KeyList({ ensemble, choose }: { readonly ensemble: string; readonly choose: (key: string) => void }) {
-  const prefix = useSignal("");
   const isWatching = useSignal(true);
   const listing = useSignal<KeyListing | null>(null);
   const problem = useSignal("");
@@ -43,7 +50,9 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
     setTimeout(() => void ask({}), pauseMs);
     return () => void (isWanted = false);
   }, [ensemble, prefix.value, isWatching.value, isLive.value]);
-  const { entries = [], isCut = false, omitsActors = false } = listing.value ?? {};
+  const { entries: all = [], isCut = false, omitsActors = false } = listing.value ?? {};
+  // The listing can be that of an earlier prefix.
+  const entries = all.filter(({ key }) => key.startsWith(prefix.value));
   return (
     <>
       <div class="buttons">
@@ -76,7 +85,7 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
       {ensemble !== "" && isLive.value && listing.value === null && problem.value === "" && (
         <p class="empty">Reading …</p>
       )}
-      {listing.value?.entries.length === 0 && (
+      {isLive.value && listing.value?.entries.length === 0 && (
         <p class="empty">
           There is no such key. Write one: <code>{`quorate kv put ${ensemble} ${prefix.value}hello 1`}</code>
         </p>
@@ -99,8 +108,8 @@ function KeyTable({ entries, choose }: Pick<KeyListing, "entries"> & { readonly 
   return (
     <table class="key-list">
       <TableHead columns={["key", "value", "version"]} />
-      <tbody>
-        {entries.map(({ key, version, value = null, hidden }) => (
+      <tbody data-list>
+        {entries.map(({ key, version, ...shown }) => (
           <tr key={key} data-key={key}>
             <th scope="row">
               <button type="button" class="link" title={key} onClick={() => choose(key)}>
@@ -108,7 +117,7 @@ function KeyTable({ entries, choose }: Pick<KeyListing, "entries"> & { readonly 
               </button>
             </th>
             <td key={version} class="cut changed">
-              {hidden === undefined ? shorten(JSON.stringify(value), 200) : `(${hidden}, hidden without --show-values)`}
+              {shorten(valueText(shown), 200)}
             </td>
             <td>{version}</td>
           </tr>

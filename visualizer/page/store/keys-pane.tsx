@@ -1,29 +1,28 @@
 /** Shows the keys of an ensemble, through the inspector's own client. Keys and values are rendered only as text. */
-import { signal } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 import type { Json } from "#protocol/trace";
+import { emptyForm, type KeyName, withChosenKey, withTypedKey, withVersion } from "../../cluster/key-form.ts";
 import { command, type CommandOutcome } from "../state/connection.ts";
 import { hello } from "../state/model.ts";
 import { store, stores } from "../state/selection.ts";
-import { KeyList } from "./key-list.tsx";
-import { go } from "../state/route.ts";
+import { KeyList, valueText } from "./key-list.tsx";
+import { go, textParam } from "../state/route.ts";
 import { Choice, TableHead } from "../widgets/widgets.tsx";
 
 const operations = ["get", "put", "create", "update", "delete"] as const;
 type KeyOperation = (typeof operations)[number];
 
-interface OperationLine {
+interface OperationLine extends KeyName {
   readonly id: number;
   readonly what: string;
-  readonly key: string;
-  readonly ensemble: string;
   /** The outcome, or null while the command is running. */
   readonly outcome: CommandOutcome | null;
   readonly tookMs: number;
 }
 
-const key = signal("");
-const value = signal("");
-const versionText = signal("");
+const key = textParam("key");
+const edited = signal(emptyForm);
+const form = computed(() => withChosenKey(edited.value, { ensemble: store.value, key: key.value }));
 const lines = signal<readonly OperationLine[]>([]);
 let lastId = 0;
 
@@ -34,20 +33,24 @@ function field(result: Json, name: string): Json | undefined {
   return (result as { readonly [key: string]: Json })[name];
 }
 
-async function run(operation: KeyOperation, ensemble: string): Promise<void> {
+const writesValue = (operation: KeyOperation): boolean => operation !== "get" && operation !== "delete";
+
+async function run(operation: KeyOperation): Promise<void> {
   lastId += 1;
   const id = lastId;
-  const args: Record<string, Json> = { ensemble, key: key.peek() };
-  if (operation === "put" || operation === "create" || operation === "update") args["typed"] = value.peek();
-  if (operation === "update") args["version"] = versionText.peek();
-  const line: OperationLine = { id, what: operation, key: key.peek(), ensemble, outcome: null, tookMs: 0 };
+  const { ensemble, key: name, value, version } = form.peek();
+  const args: Record<string, Json> = { ensemble, key: name };
+  if (writesValue(operation)) args["typed"] = value;
+  if (operation === "update") args["version"] = version;
+  edited.value = { ...form.peek(), isSent: writesValue(operation) || form.peek().isSent };
+  const line: OperationLine = { id, what: operation, key: name, ensemble, outcome: null, tookMs: 0 };
   lines.value = [line, ...lines.peek()].slice(0, maxLines);
   const began = performance.now();
   const outcome = await command(`kv.${operation}`, args);
   const done = { ...line, outcome, tookMs: Math.round(performance.now() - began) };
   lines.value = lines.peek().map((each) => (each.id === id ? done : each));
   const found = field(outcome.result, "version");
-  if (outcome.ok && typeof found === "string") versionText.value = found;
+  if (outcome.ok && typeof found === "string") edited.value = withVersion(form.peek(), line, found);
 }
 
 export function KeysPane() {
@@ -70,22 +73,14 @@ export function KeysPane() {
       <section class="pane keys" aria-label="Keys">
         <div class="buttons">
           <h2>Keys of</h2>
-          <Choice
-            label="Ensemble"
-            names={stores.value}
-            chosen={owner}
-            choose={(name) => {
-              versionText.value = "";
-              go({ group: name });
-            }}
-          />
+          <Choice label="Ensemble" names={stores.value} chosen={owner} choose={(name) => go({ group: name })} />
         </div>
         <KeyList
           key={owner}
           ensemble={owner}
           choose={(chosen) => {
             key.value = chosen;
-            void run("get", owner);
+            void run("get");
           }}
         />
       </section>
@@ -110,12 +105,13 @@ export function KeysPane() {
 }
 
 function Form({ owner, commands }: { readonly owner: string; readonly commands: readonly string[] }) {
+  const { value, version } = form.value;
   return (
     <form
       class="form"
       onSubmit={(event) => {
         event.preventDefault();
-        void run("get", owner);
+        void run("get");
       }}
     >
       <label>
@@ -125,19 +121,27 @@ function Form({ owner, commands }: { readonly owner: string; readonly commands: 
           value={key.value}
           required
           maxLength={1024}
-          onInput={(event) => (key.value = event.currentTarget.value)}
+          onInput={({ currentTarget }) => {
+            edited.value = withTypedKey(form.value, currentTarget.value);
+            key.value = currentTarget.value;
+          }}
         />
       </label>
       <label>
         value (JSON or text)
-        <input name="value" value={value.value} onInput={(event) => (value.value = event.currentTarget.value)} />
+        <input
+          name="value"
+          placeholder='"" for an empty text'
+          value={value}
+          onInput={(event) => (edited.value = { ...form.value, value: event.currentTarget.value, isSent: false })}
+        />
       </label>
       <label>
         version (for update)
         <input
           name="version"
-          value={versionText.value}
-          onInput={(event) => (versionText.value = event.currentTarget.value)}
+          value={version}
+          onInput={(event) => (edited.value = { ...form.value, version: event.currentTarget.value })}
         />
       </label>
       <div class="buttons">
@@ -148,8 +152,8 @@ function Form({ owner, commands }: { readonly owner: string; readonly commands: 
               key={operation}
               type={operation === "get" ? "submit" : "button"}
               data-operation={operation}
-              disabled={key.value === "" || owner === ""}
-              onClick={() => operation !== "get" && void run(operation, owner)}
+              disabled={key.value === "" || owner === "" || (writesValue(operation) && value === "")}
+              onClick={() => operation !== "get" && void run(operation)}
             >
               {operation === "get" ? operation : `${operation} in ${owner}`}
             </button>
@@ -162,18 +166,30 @@ function Form({ owner, commands }: { readonly owner: string; readonly commands: 
 function Result({ line }: { readonly line: OperationLine }) {
   const { outcome } = line;
   const version = outcome === null ? undefined : field(outcome.result, "version");
+  const useVersion = (): void => {
+    edited.value = { ...withChosenKey(form.value, line), version: version as string };
+    go({ group: line.ensemble });
+    key.value = line.key;
+  };
   return (
-    <tr data-result={outcome === null ? "waiting" : outcome.ok ? "ok" : outcome.code}>
+    <tr
+      class={outcome?.ok === false ? "problem" : undefined}
+      data-result={outcome === null ? "waiting" : outcome.ok ? "ok" : outcome.code}
+    >
       <td>
         {line.what} <span class="hint">in {line.ensemble}</span>
       </td>
       <td>{line.key}</td>
       <td>
-        {outcome === null ? "asked" : outcome.ok ? resultText(outcome.result) : `${outcome.code}: ${outcome.message}`}
+        {outcome === null
+          ? "asked"
+          : outcome.ok
+            ? resultText(line.what, outcome.result)
+            : `${outcome.code}: ${outcome.message}`}
       </td>
       <td>
         {typeof version === "string" && (
-          <button type="button" title="Use this version for an update" onClick={() => (versionText.value = version)}>
+          <button type="button" title="Use this key and version for an update" onClick={useVersion}>
             {version}
           </button>
         )}
@@ -183,10 +199,8 @@ function Result({ line }: { readonly line: OperationLine }) {
   );
 }
 
-function resultText(result: Json): string {
+function resultText(operation: string, result: Json): string {
   if (result === null) return "absent";
-  const hidden = field(result, "hidden");
-  if (typeof hidden === "string") return `(${hidden}, hidden without --show-values)`;
-  const shown = field(result, "value");
-  return shown === undefined ? "done" : JSON.stringify(shown);
+  // The store does not tell whether a deleted key has existed.
+  return operation === "delete" ? "absent now" : valueText(result as object);
 }

@@ -1,22 +1,23 @@
 /** Locks, elections and semaphores as the leader knows them: who holds each, and who waits for it. */
-import { calm, hello, isCutOff, isLive, shownTime } from "../state/model.ts";
+import { calm, hello, isLive, shownTime } from "../state/model.ts";
 import { reads } from "../state/reads.ts";
 import { go } from "../state/route.ts";
-import { chosenLock, group, leaders, locks } from "../state/selection.ts";
+import { chosenLock, chosenEnsemble, locks } from "../state/selection.ts";
+import { storeNameOf } from "../state/shards.ts";
 import { durationText } from "../widgets/text.ts";
 import { Badge } from "../widgets/widgets.tsx";
 
 export function LockList() {
-  const { sessions, held, locks: list } = locks.value;
-  if (!leaders.value.has(group.value))
+  if ("unknown" in locks.value)
     return (
       <section class="pane locks" aria-label="Locks">
         <h2>Locks</h2>
         <p class="empty" data-locks-unknown>
-          {`${group.value || "The ensemble"} ${isCutOff.value ? "is out of reach" : "has no leader"}, and only a leader knows its locks. Locks may still be held.`}
+          {`${locks.value.unknown} Locks may still be held.`}
         </p>
       </section>
     );
+  const { sessions, held, locks: list } = locks.value;
   return (
     <section class="pane locks" aria-label="Locks">
       <h2>
@@ -25,7 +26,8 @@ export function LockList() {
       {list.length === 0 && (
         <p class="empty">
           The leader knows of no lock in use. Try{" "}
-          <code>{`quorate lock job --ensemble ${group.value} -- sleep 60`}</code> in two terminals.
+          <code>{`quorate lock job --ensemble ${storeNameOf(chosenEnsemble.value)} -- sleep 60`}</code> in two
+          terminals.
         </p>
       )}
       {list.map((lock) => {

@@ -1,11 +1,9 @@
 /** Formats times, values and records as text. */
-import { boxesOf, isMove, nameOf, placeOf } from "../../history/active-state.ts";
+import { computed } from "@preact/signals";
+import { changeText, LineText } from "../../history/line-text.ts";
 import type { StreamEntry, LogEntry } from "../../history/stream.ts";
-import { annotationOf, childErrorOf, isIgnored, refusingGuards } from "../../application/step-outcome.ts";
-import { gapText } from "../../history/world.ts";
 import { charts } from "../state/model.ts";
-import { chart, findTransition, isDurable, isProgram } from "../state/selection.ts";
-import { eventName } from "../../chart/wording.ts";
+import { chart, isDurable, isProgram } from "../state/selection.ts";
 import { actorNames } from "../application/names.ts";
 
 /** Stands for an error or a value that the inspector has not sent. */
@@ -44,76 +42,16 @@ export function cell(value: unknown): string {
   return typeof value === "object" ? JSON.stringify(value) : String(value as string | number);
 }
 
-/** Describes the change of state in a record. */
+export const lineText = computed(() => new LineText(charts.value, isProgram.value ? actorNames.value : undefined));
+
 export function wayText({ record }: LogEntry): string {
-  if (record.kind === "stopped") return `${placeOf(record.before)} → stopped`;
-  if (isProgram.value) return outcomeText(record);
-  if (isDurable.value || boxesOf(record.after).length > 1) return changeText(record);
-  const place = placeOf(record.after);
-  if (isMove(record)) return `${placeOf(record.before)} → ${place}`;
-  // For a step within one top-level state, this names the inner states that changed.
-  const inner = (paths: readonly string[], others: readonly string[]): string =>
-    paths
-      .filter((path) => !others.includes(path))
-      .map((path) => (path.startsWith(`${place}.`) ? path.slice(place.length + 1) : path))
-      .join(", ");
-  const left = inner(record.before, record.after);
-  return left === "" ? place : `${place}: ${left} → ${inner(record.after, record.before)}`;
+  return isDurable.value && record.kind !== "stopped" ? changeText(record) : lineText.value.way(record);
 }
 
-/** Describes the step of an application: its change of state, a failure, or why its event had no effect. */
-function outcomeText(record: LogEntry["record"]): string {
-  const status = annotationOf(record, "@status");
-  if (status === "error") return `failed: ${annotationOf(record, "@error")}`;
-  if (status === "stopped") return "stopped";
-  if (record.event === "xstate.init" && isIgnored(record)) return "started again";
-  const childError = childErrorOf(record);
-  if (childError !== undefined) return `${childError} (${changeText(record)})`;
-  if (!isIgnored(record)) return changeText(record);
-  const guards = guardsThatRefused(record);
-  return guards.length === 0 ? "ignored" : `refused by ${guards.map((guard) => `[${guard}]`).join(", ")}`;
-}
-
-export function guardsThatRefused(record: LogEntry["record"]): string[] {
-  const definition = charts.value.find(({ name }) => name === record.machine)?.definition;
-  return definition === undefined ? [] : refusingGuards(definition, record);
-}
-
-/** The states that were left and entered, without the states around all of them. */
-function changeText({ before, after }: LogEntry["record"]): string {
-  const only = (paths: readonly string[], others: readonly string[]): string[][] =>
-    paths.filter((path) => !others.includes(path)).map((path) => path.split("."));
-  const sides = [only(before, after), only(after, before)];
-  const [first, ...others] = sides.flat();
-  const from = first?.findIndex((key, at) => others.some((keys) => keys[at] !== key));
-  if (from === undefined) return "stays";
-  return sides.map((side) => side.map((keys) => keys.slice(from).join(".")).join(", ")).join(" → ");
-}
-
-/** The event as the chart calls it. */
 export function eventText({ record }: LogEntry): string {
-  if (record.kind !== "step") return record.kind;
-  const transition = findTransition(record.machine, record.transitions[0] ?? "");
-  if (transition !== undefined && (!isProgram.value || transition.eventType === "")) return transition.label;
   // The step of a played test names no machine.
-  const own = record.machine === "" ? chart.value : charts.value.find(({ name }) => name === record.machine);
-  return eventName(own?.definition, record.event);
+  return lineText.value.event(record, record.machine === "" ? chart.value?.definition : undefined);
 }
 
-export function guardText({ record }: LogEntry): string {
-  const guard = findTransition(record.machine, record.transitions[0] ?? "")?.guard ?? "";
-  return guard === "" ? "" : ` [${guard}]`;
-}
-
-export function entryText(entry: StreamEntry): string {
-  switch (entry.what) {
-    case "record":
-      return `${isProgram.value ? actorNames.value.badgeOf(nameOf(entry.record.actor)) : entry.record.node} ${wayText(entry)} ${eventText(entry)}`;
-    case "node":
-      return `${entry.node.node} is ${entry.node.state}`;
-    case "gap":
-      return gapText(entry.gap);
-    case "note":
-      return entry.text;
-  }
-}
+export const guardText = ({ record }: LogEntry): string => lineText.value.guard(record);
+export const entryText = (entry: StreamEntry): string => lineText.value.entry(entry);

@@ -48,6 +48,14 @@ export function Tooltip() {
 const meanings = {
   ensemble: "An ensemble is a set of keys with its own replicas, which elect their own leader.",
   epoch: "An epoch is one leader's term. Each election raises it, and replicas ignore leaders of older epochs.",
+  sequence: "A fact is a leader's record of the ensemble, and the sequence orders the facts of one epoch.",
+  leader: "The leader has committed this fact.",
+  views: "A view lists the members, and during a change each view needs a majority.",
+  pending: "A pending view is a proposed change of members.",
+  lease: "While a leader's lease runs, no other can be elected.",
+  trusted: "A trusted peer has all that it has ever acknowledged.",
+  tree: "The root of the Merkle tree is a hash of all objects, so equal roots mean equal copies.",
+  branches: "An exchange follows only the branches whose hashes differ, and fetches their keys.",
   root: "root is the cluster's own ensemble. It stores which nodes and ensembles there are, and none of your keys.",
   quorum: "A quorum is the number of votes that a decision needs. In an ensemble it is a majority of the members.",
 };

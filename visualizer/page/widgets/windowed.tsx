@@ -58,6 +58,7 @@ export function Windowed<T>({
       tabIndex={0}
       role="region"
       aria-label={label}
+      data-list
       onKeyDown={onKeyDown}
       onScroll={({ currentTarget: { scrollTop } }) => {
         if (Math.abs(scrollTop - top.current) < rowHeight) return;

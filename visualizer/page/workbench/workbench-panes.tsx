@@ -1,11 +1,10 @@
 /** The panes beside the chart of a source file: the possible inputs, the guards, and the path so far. */
-import { signal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { shorten } from "../../chart/text.ts";
 import type { GuardAnswer, InputOption, WorkbenchView } from "../../workbench/page-protocol.ts";
 import { ContextPane } from "../application/context-pane.tsx";
 import { ChartPane } from "../chart/chart-pane.tsx";
-import { feedback, request } from "./workbench-requests.ts";
+import { feedback, payload, request, requestWithPayload } from "./workbench-requests.ts";
 import { SideHandle } from "../widgets/side-handle.tsx";
 import { Breakable } from "../widgets/widgets.tsx";
 
@@ -15,7 +14,6 @@ interface Props {
 
 const maxProposalLength = 300;
 const waitingText = "Your step follows when the search has found its payload. Type your own to go on at once.";
-const payload = signal("");
 const answers: readonly GuardAnswer[] = ["auto", "true", "false"];
 const verbs: Readonly<Record<InputOption["kind"], string>> = {
   event: "",
@@ -52,14 +50,25 @@ export function WorkbenchPanes({ view }: Props) {
   );
 }
 
-/** A typed payload is used once. */
-function withPayload(send: (json: string) => Promise<boolean>): void {
-  const json = payload.peek();
-  void send(json).then((isDone) => isDone && payload.peek() === json && (payload.value = ""));
+/** The input whose proposal was last copied into the field. */
+let copiedFrom = "";
+
+function take(label: string): void {
+  copiedFrom = "";
+  void requestWithPayload((json) => ({ type: "input", label, json }));
 }
 
 function InputsPane({ view: { inputs, isDone, steps, notice, loadError, isSearching, hasWaitingStep } }: Props) {
-  const { isError, text } = feedback.value;
+  const { isError, text } = feedback.value ?? {};
+  const list = useRef<HTMLUListElement>(null);
+  // Enter takes a step only if it is clear which one is meant.
+  const takeKey = (event: KeyboardEvent): void => {
+    if (event.key !== "Enter" || event.isComposing) return;
+    event.preventDefault();
+    const meant = inputs.find(({ label }) => label === copiedFrom || inputs.length === 1);
+    if (meant === undefined) list.current?.querySelector("button")?.focus();
+    else take(meant.label);
+  };
   const idle = loadError === "" ? "Looking for payloads …" : "Correct the file and save it.";
   const empty = isDone
     ? "The machine has reached its final state."
@@ -80,24 +89,20 @@ function InputsPane({ view: { inputs, isDone, steps, notice, loadError, isSearch
         spellcheck={false}
         value={payload.value}
         onInput={(event) => (payload.value = event.currentTarget.value)}
+        onKeyDown={takeKey}
       />
       <p role="status" class={isError ? "problem" : "hint"} data-feedback>
         {hasWaitingStep ? waitingText : text || notice}
       </p>
       {inputs.length === 0 && (steps.length > 0 || notice === "") && <p class="empty">{empty}</p>}
-      <ul>
+      <ul ref={list} data-list>
         {inputs.map(({ label, kind, name, payload: proposed, beyondJson, preview, isWaiting }) => (
           <li key={label}>
-            <button
-              type="button"
-              class="primary cut"
-              data-input={label}
-              onClick={() => withPayload((json) => request({ type: "input", label, json }))}
-            >
+            <button type="button" class="primary cut" data-input={label} onClick={() => take(label)}>
               {`${verbs[kind]}${name}`}
             </button>
             <span class="hint">
-              {proposed !== "" && <Proposal json={proposed} />}{" "}
+              {proposed !== "" && <Proposal label={label} json={proposed} />}{" "}
               {beyondJson !== "" && (
                 <span title="JSON cannot express this, so a payload of your own lacks it.">{`with ${beyondJson} `}</span>
               )}
@@ -110,9 +115,14 @@ function InputsPane({ view: { inputs, isDone, steps, notice, loadError, isSearch
   );
 }
 
-function Proposal({ json }: { readonly json: string }) {
+function Proposal({ label, json }: Readonly<{ label: string; json: string }>) {
   return (
-    <button type="button" class="proposal" title="Copy into the payload field" onClick={() => (payload.value = json)}>
+    <button
+      type="button"
+      class="proposal"
+      title={`Copy into the payload field: ${shorten(json, maxProposalLength)}`}
+      onClick={() => ([copiedFrom, payload.value] = [label, json])}
+    >
       {shorten(json, maxProposalLength)}
     </button>
   );
@@ -160,14 +170,14 @@ function PathPane({ view: { steps } }: Props) {
         >
           Step back
         </button>
-        <button type="button" onClick={() => withPayload((json) => request({ type: "restart", json }))}>
+        <button type="button" onClick={() => void requestWithPayload((json) => ({ type: "restart", json }))}>
           Restart
         </button>
         <button type="button" disabled={!hasMoved} onClick={() => void request({ type: "save" })}>
           Save as test
         </button>
       </div>
-      <ol ref={list}>
+      <ol ref={list} data-list>
         {steps.map(({ label, outcome, effects }, step) => (
           <li key={step} data-step={step}>
             <button

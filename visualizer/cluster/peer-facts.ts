@@ -1,0 +1,60 @@
+/** Sets the facts of an ensemble's members side by side, and marks those that differ. */
+import type { PeerFact } from "#protocol/consensus/peer-insight";
+import { nameOf, placeOf, viewsOf, viewsText } from "../history/active-state.ts";
+import type { ActorNow } from "../history/stream.ts";
+
+/** The command that returns a `SurveyedPeer` for each member of the `ensemble` that answers. */
+export const peersCommand = "cluster.peers";
+
+export interface SurveyedPeer {
+  readonly node: string;
+  readonly fact?: PeerFact;
+  readonly leaseMs?: number;
+  readonly treeRoot?: string;
+}
+
+export const factTerms = ["epoch", "sequence", "leader", "views", "pending", "lease", "trusted", "tree"] as const;
+
+export interface FactRow {
+  readonly term: (typeof factTerms)[number];
+  /** For each member. `text` is undefined if it is not known. */
+  readonly cells: readonly { readonly text: string | undefined; readonly differs: boolean }[];
+}
+
+/**
+ * A trace has a part of the facts. It stands in for a survey in the past, in a recording, and for a node of 0.9.0.
+ * @param actors all traced actors, by their ids.
+ */
+export function factRows(
+  nodes: readonly string[],
+  traced: readonly ActorNow[],
+  surveyed: readonly SurveyedPeer[],
+  actors: ReadonlyMap<string, ActorNow>,
+): FactRow[] {
+  const columns = nodes.map((node) => {
+    const peer = traced.find((one) => one.node === node);
+    const { context = {}, actor = "" } = peer ?? {};
+    const { fact: told, leaseMs, treeRoot } = (peer && surveyed.find((one) => one.node === node)) ?? {};
+    const fact = told ?? (context["fact"] as Partial<PeerFact> | undefined);
+    const views = told?.views ?? viewsOf([context]);
+    const leaseState = placeOf(actors.get(`lease:${nameOf(actor)}`)?.at ?? []) || undefined;
+    return {
+      epoch: fact?.epoch?.toString(),
+      sequence: fact?.seq?.toString(),
+      leader: fact && (fact.leader || "none"),
+      views: viewsText(views) || undefined,
+      pending: told && (viewsText(told.pending) || "none"),
+      lease: leaseMs === undefined ? leaseState : leaseMs > 0 ? `${leaseMs} ms` : "none",
+      trusted: peer && (context["trusted"] === true ? "yes" : "no"),
+      tree: treeRoot?.slice(0, 8),
+    };
+  });
+  return factTerms.map((term) => {
+    const texts = columns.map((column) => column[term]);
+    const known = texts.filter((text) => text !== undefined);
+    // Only the leader has a lease, so that is no difference.
+    const differs = (text: string): boolean =>
+      term !== "lease" && 2 * known.filter((other) => other === text).length <= known.length;
+    return { term, cells: texts.map((text) => ({ text, differs: text !== undefined && differs(text) })) };
+  });
+}

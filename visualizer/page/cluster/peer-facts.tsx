@@ -1,0 +1,50 @@
+/** Shows what the members of an ensemble know, and how an exchange has gone through the tree. */
+import { factRows, peersCommand, type SurveyedPeer } from "../../cluster/peer-facts.ts";
+import type { ActorNow } from "../../history/stream.ts";
+import { members } from "../state/members.ts";
+import { hello, isLive, knowledge, world } from "../state/model.ts";
+import { route } from "../state/route.ts";
+import { useReply } from "../widgets/reply.tsx";
+import { Term } from "../widgets/tooltip.tsx";
+import { Badge, TableHead } from "../widgets/widgets.tsx";
+
+export function PeerFacts({ ensemble }: { readonly ensemble: string }) {
+  const mayAsk = isLive.value && hello.value.commands.includes(peersCommand);
+  const { result = [] } = useReply<SurveyedPeer[]>(peersCommand, mayAsk ? { ensemble } : null);
+  const peers = knowledge.value.peersOf(ensemble);
+  const nodes = [...new Set([...(members.value.get(ensemble) ?? []), ...peers.map(({ node }) => node)])];
+  return (
+    <table class="facts" aria-label="What the members know">
+      <TableHead columns={["knows", ...nodes.map((node) => <Badge name={node} />)]} />
+      <tbody>
+        {factRows(nodes, peers, result, world.value.actors).map(({ term, cells }) => (
+          <tr data-fact={term}>
+            <th scope="row">
+              <Term name={term} />
+            </th>
+            {cells.map(({ text = "not known", differs }, at) => (
+              <td class={nodes[at] === route.value.node ? "chosen" : undefined}>
+                {differs ? <mark>≠ {text}</mark> : text}
+              </td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+/** Nodes of 0.9.0 do not trace their branches. */
+export function Branches({ context: { branches } }: Pick<ActorNow, "context">) {
+  if (!Array.isArray(branches)) return null;
+  return (
+    <div class="branches">
+      <Term name="branches">Keys by branch of the tree</Term>
+      <ol>
+        {branches.map((keys) => (
+          <li data-differs={keys !== null}>{keys === null ? "=" : Number(keys)}</li>
+        ))}
+      </ol>
+    </div>
+  );
+}
