@@ -1,4 +1,5 @@
 /** Implements `TestCluster` (types.ts): the nodes, the clients and the partitions of one network in memory. */
+import { maxReplicas } from "#protocol/cluster/placement";
 import { rootEnsemble } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
 import type { EnsembleName, NodeName } from "#protocol/identifiers";
@@ -84,7 +85,9 @@ export class InProcessCluster {
     const nodes = members.map((name) => this.node(name));
     await Promise.all(nodes.map((node) => node.whenJoined(wait)));
     const creator = this.node(await this.#leader(rootEnsemble, formTimeoutMs));
-    await Promise.all(ensembles.map((ensemble) => creator.createEnsemble(ensemble, { members }, wait)));
+    // The ensembles are placed, as those of an application's own `ensureEnsemble` are.
+    const config = members.length <= maxReplicas ? { replicas: members.length } : { members };
+    await Promise.all(ensembles.map((ensemble) => creator.createEnsemble(ensemble, config, wait)));
     // A node evaluates all its pending waits after each change, so waiting for all ensembles at once would take quadratic time.
     for (const ensemble of ensembles) await Promise.all(nodes.map((node) => node.ready(ensemble, wait)));
     // `AbortSignal.timeout` would use the global timers under jsdom, which may be fake.

@@ -25,7 +25,15 @@ import {
   propose,
   takeRecord,
 } from "./context.ts";
-import { clusterToJoin, haveAllAccepted, mayAccept, mayPropose, withAnswer } from "./first-start.ts";
+import {
+  clusterToJoin,
+  haveAllAccepted,
+  lateAnswerShare,
+  mayAccept,
+  mayPropose,
+  surveyShare,
+  withAnswer,
+} from "./first-start.ts";
 import type {
   CallAnswerParams,
   AskClusterParams,
@@ -81,9 +89,9 @@ export const managerSetup = setup({
   delays: {
     gossipInterval: ({ context }) => context.settings.gossipMs,
     /** How long other nodes have to say that the cluster exists already. */
-    surveyTime: ({ context }) => context.settings.quorumTimeoutMs,
+    surveyTime: ({ context }) => context.settings.quorumTimeoutMs * surveyShare(context),
     /** How long the node waits for further answers, once it has those that it needs. */
-    lastAnswerTime: ({ context }) => context.settings.quorumTimeoutMs / 8,
+    lastAnswerTime: ({ context }) => context.settings.quorumTimeoutMs * lateAnswerShare,
     callTimeout: ({ context }) => context.change?.timeoutMs ?? 0,
   },
   guards: {

@@ -44,8 +44,23 @@ export function emptiedAtIn(options: string): number {
   return Number.isSafeInteger(emptiedAt) ? Math.max(0, emptiedAt as number) : 0;
 }
 
+/** What the entry of an adopted ensemble keeps, so that each member can convert its record by itself (PROTOCOL R33). */
+export interface Adoption {
+  /** This is above all earlier promises, or 0 if no member has a record. */
+  readonly epoch: number;
+  /** If it is true, a member without a record may have lost acknowledged writes. */
+  readonly hadLeader: boolean;
+}
+
+/** Returns undefined unless the ensemble comes from the nodes' option `ensembles`. @param options as for `firstEpochIn`. */
+export function adoptionIn(options: string): Adoption | undefined {
+  const { adoption } = (fromJson(options) ?? {}) as { readonly adoption?: Partial<Adoption> | null };
+  const isValid = Number.isSafeInteger(adoption?.epoch) && typeof adoption?.hadLeader === "boolean";
+  return isValid ? (adoption as Adoption) : undefined;
+}
+
 export function withEmptiedAt(options: string, emptiedAt: number): string {
-  return JSON.stringify({ firstEpoch: firstEpochIn(options) ?? 0, emptiedAt });
+  return JSON.stringify({ firstEpoch: firstEpochIn(options) ?? 0, emptiedAt, adoption: adoptionIn(options) });
 }
 
 function fromJson(text: string): unknown {

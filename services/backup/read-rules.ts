@@ -27,8 +27,6 @@ export async function readRules(
     return Object.keys(rules).length > 0 ? { isProtected: true } : {};
   } catch (cause) {
     if (!(cause instanceof QuorateError) || job.signal?.aborted === true) throw cause;
-    // Nodes with fixed members have no rules.
-    if (cause.code === "NOT_ENABLED") return isSaved ? { access: {} } : {};
     if (!isSaved) return { isProtected: true };
     if (skipUnavailable === true && isRetryable(cause)) {
       gaps.add("the backup lacks the cluster's access rules, which were unavailable");

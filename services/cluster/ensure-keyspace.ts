@@ -2,7 +2,6 @@
  * Implements `ensureKeyspace` for nodes and clients: creates a keyspace unless it exists, and waits until all its shards
  * serve.
  */
-import { QuorateError } from "#common/errors";
 import { otherShardCount, shardNames, shardsOf } from "#protocol/cluster/keyspace";
 import { formatList } from "#protocol/cluster/root-operations";
 import { invalid } from "../rpc/arguments.ts";
@@ -40,12 +39,8 @@ export async function ensureKeyspace(
 /**
  * Returns the number of shards if most members that have replied list the keyspace with it, and none with another.
  * Otherwise some of them are behind, and the root ensemble has to decide.
- * @throws QuorateError ENSEMBLE_EXISTS if an ensemble with fixed members has the name, which the root ensemble cannot know.
  */
 function agreedShardCount(replies: SurveyReplies, name: string): number | undefined {
-  const listed = [...replies.values()].flatMap(({ membership }) => (membership === null ? [] : [membership.ensembles]));
-  if (statusesOf(replies, name).next().done !== true && !listed.some((ensembles) => ensembles.includes(name)))
-    throw new QuorateError("ENSEMBLE_EXISTS", `an ensemble ${name} exists: choose another name`);
   const known = keyspacesByNode(replies);
   const counts = known.flatMap((keyspaces) => shardsOf(name, keyspaces)?.length ?? []);
   return 2 * counts.length > known.length && new Set(counts).size === 1 ? counts[0] : undefined;

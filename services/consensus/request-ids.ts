@@ -2,7 +2,6 @@
  * Divides the ids of a peer's requests, so that the id of a reply identifies its receiver. Ids travel between nodes of
  * different releases, and a follower recognises `diskCheckReq`.
  *
- *   firstReq - 1                          the questions of a fixed member on another directory (PROTOCOL R33)
  *   firstReq + n                          the rounds of the chart
  *   firstReq + exchangeReqs + n           the exchange
  *   firstReq + kvReqs + n                 the rounds of the leader's data plane

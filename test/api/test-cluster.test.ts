@@ -27,6 +27,15 @@ describe.concurrent("a test cluster", () => {
     expect(await codeOf(admin.ensureEnsemble("c", { replicas: 3 }, { signal: AbortSignal.abort() }))).toBe("CANCELLED");
   });
 
+  it("has the ensemble that an application ensures with three replicas, without a warning", async (test) => {
+    const cluster = await startTestCluster({ ensembles: ["orders"], settings });
+    test.onTestFinished(cluster.stop);
+    const logged: unknown[] = [];
+    const client = await connectFromMain({ ...cluster.clientOptions, log: (...line) => void logged.push(line) });
+    await client.admin.ensureEnsemble("orders", { replicas: 3 });
+    test.expect(logged).toEqual([]);
+  });
+
   it("is a managed cluster with every feature", async ({ expect, onTestFinished }) => {
     const cluster = await startTestCluster({ ensembles: ["a", "b"], settings });
     onTestFinished(cluster.stop);

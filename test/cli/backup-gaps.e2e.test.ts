@@ -41,10 +41,10 @@ it("a damaged record in the ring of 0.1.0 is the only loss of a dump, which says
     expect(await restored.ring("bucket").read(name)).toEqual(name === "overwritten" ? undefined : value);
 });
 
-it("a node that is down is named, even if no other node knows its ensemble or has a key of the ring", async () => {
+it("a node that is down is named, because it alone may know a new ensemble or have a key of the ring", async () => {
   const site = localCluster();
-  await site.start(three, { ensembles: { near: { members: ["n1", "n2"] }, far: { members: ["n3"] } } });
-  for (const name of ["near", "far"]) await (await site.connect()).ensemble(name).put("key", 1);
+  await site.start(three, { members: three, ensembles: { near: { members: ["n1", "n2"] } } });
+  await (await site.connect()).ensemble("near").put("key", 1);
   await site.stop("n3");
   const saved = await backup(site);
   expect(JSON.parse(saved.out).ensembles).toEqual(["near"]);

@@ -66,13 +66,3 @@ it.each<[object, string]>([
     message: expect.stringContaining(cause),
   });
 });
-
-it("some default seeds lose the disks of fixed members, and replay from their schedule alone", async () => {
-  const drawn = Array.from({ length: 200 }, (_, seed) => optionsOf(seed, { minutes: [0.03], nodes: [3] }));
-  const options = drawn.find(({ fixed }) => fixed);
-  expect(options?.workloads).toContain("wipes");
-  const first = await simulate(options!);
-  expect(first.violations).toEqual([]);
-  const second = await simulate({ seed: options!.seed, schedule: JSON.parse(JSON.stringify(first.schedule)) });
-  expect(second.traceHash).toBe(first.traceHash);
-});

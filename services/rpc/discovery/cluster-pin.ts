@@ -30,7 +30,7 @@ export class ClusterPin {
     this.#ports = ports;
   }
 
-  /** Whether a batch comes from the pinned cluster. A node that is in no cluster is accepted too, because it may serve ensembles with fixed members. */
+  /** Whether a batch comes from the pinned cluster. A node that is in no cluster is accepted too, because it may be about to join. */
   isOwn({ cluster, sender }: Batch): boolean {
     if (cluster === "" || cluster === this.#id) return true;
     if (this.#id === "") {

@@ -49,7 +49,7 @@ it("saves all entries and counters, and the ring once it has a key, but no locks
     a.put("s", 3, { session }),
     a.counter("c").add(4),
   ]);
-  const heads = ["a", "b"].map((ensemble) => ({ ensemble, members: ["n1"], epoch: expect.any(Number) }));
+  const heads = ["a", "b"].map((ensemble) => ({ ensemble, members: ["n1"], replicas: 1, epoch: expect.any(Number) }));
   const lines = [
     heads[0],
     { counter: "c", count: 4 },
@@ -149,7 +149,7 @@ describe("the parts of a snapshot", () => {
     });
     const { lines, stages } = await run({ ensembles: ["a"] });
     expect(lines).toEqual([
-      { ensemble: "a", members: ["n1"], epoch: 7 },
+      { ensemble: "a", members: ["n1"], replicas: 1, epoch: 7 },
       entry("changed", 2),
       entry("kept", 1),
       entry("mended", 3),

@@ -6,7 +6,7 @@ it("reports a copy of which the cluster state says nothing as kept, and not as l
   const copies = new ObsoleteCopies({
     storage: { labels: () => ["demo/n1"], isEmpty: () => false, record: () => ({}) },
     record: { forgotten: [] },
-    isFixed: () => false,
+    isProtected: () => false,
   } as never);
   expect(copies.report(() => false)).toEqual({ kept: ["demo"], leftOut: [], isDeleting: false });
 });

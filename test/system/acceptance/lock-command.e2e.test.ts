@@ -204,10 +204,6 @@ it.runIf(process.platform === "linux")(
   "a command whose right is revoked is killed before another one gets its lock",
   async () => {
     const { admin } = await cluster.client();
-    // Rules are part of the cluster state, which nodes with fixed ensembles do not have yet.
-    const [first = "", ...others] = cluster.nodes;
-    await admin.enable(first, { timeoutMs: 60_000 });
-    for (const node of others) await admin.join(node, first, { timeoutMs: 60_000 });
     const one = run("lock", "sh job.sh slow; true", { flags: ["--ttl", "3000", "--user", "dave"] });
     await one.written("pid");
     const wasWorking = store.acquire(one.name).then(() => one.isWorking());

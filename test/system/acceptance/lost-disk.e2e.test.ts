@@ -9,12 +9,12 @@ const names = ["n1", "n2", "n3"];
 let running: ProcessCluster | undefined;
 afterEach(() => running?.stop());
 
-test.skipIf(findNatsServer() === undefined).each(["fixed", "placed"])(
+test.skipIf(findNatsServer() === undefined).each(["pinned", "placed"])(
   "with %s members, a disk is lost while the only other node with its writes is down",
   async (kind) => {
-    const cluster = (running = await (kind === "fixed" ? ProcessCluster.start(names) : ProcessCluster.form(names)));
+    const cluster = (running = await (kind === "pinned" ? ProcessCluster.start(names) : ProcessCluster.form(names)));
     const client = await cluster.client(60_000);
-    const name = kind === "fixed" ? cluster.ensemble : "orders";
+    const name = kind === "pinned" ? cluster.ensemble : "orders";
     if (kind === "placed") await client.admin.ensureEnsemble(name, { replicas: 3 });
     const store = client.ensemble<string>(name);
     const keys = Array.from({ length: 100 }, (_, at) => `k${at}`);
@@ -29,7 +29,7 @@ test.skipIf(findNatsServer() === undefined).each(["fixed", "placed"])(
     await Promise.all([cluster.kill("n1"), cluster.kill("n2")]);
     rmSync(join(cluster.directory, "n2"), { recursive: true });
     for (const node of ["n2", "n3"]) cluster.startNode(node);
-    await eventually("n2 says that it waits", () => /waits for n1,|n2 is in no cluster yet/.test(cluster.log("n2")));
+    await eventually("n2 says that it waits", () => cluster.log("n2").includes("n2 is in no cluster yet"));
     await expect(store.get("k0", { timeoutMs: 3000 })).rejects.toMatchObject({ code: "UNAVAILABLE" });
 
     cluster.startNode("n1");

@@ -1,5 +1,4 @@
 /** The rows "Locks and counters" of docs/reference/LIMITS.md. */
-import { assert } from "vitest";
 import { lockKey, lockPermits, toJsonBytes, writeRenewal } from "#protocol/operations/lock";
 import { encodeValue } from "#services/rpc/values/values";
 import { describeLong } from "#test/support/long";
@@ -104,28 +103,4 @@ limit("`once` key", async ({ figure, at, past }) => {
   const { store, end } = await oneNode();
   await at(end(store.counter("c").add(1, { once: "o".repeat(figure()) })));
   await past(end(store.counter("c").add(1, { once: "o".repeat(figure() + 1) })));
-});
-
-limit("`once` keys of a counter in 24 hours", async ({ figure, at, past }) => {
-  const fixed = await oneNode({ ensembles: ["demo"] });
-  // Each of these characters takes six bytes in the record. An addition of 0 keeps the size of its other fields.
-  const add = ({ store, end }: typeof fixed, n: number, bytes: number) => {
-    const once = String(n).padStart(4, "0") + "\u0001".repeat(Math.floor(bytes / 6)) + "o".repeat(bytes % 6);
-    return end(store.counter("c").add(0, { once, timeoutMs: 500 }));
-  };
-  const free = (): number => {
-    const read = fixed.node.storage.read("demo", lockKey("counter", "c"));
-    return figure() - (read.kind === "found" ? (read.object.value?.length ?? 0) : 0);
-  };
-  let [count, before] = [0, 0];
-  while (free() > 1400) {
-    before = free();
-    await add(fixed, (count += 1), 1200);
-  }
-  const room = free() - (before - free() - 1200);
-  await past(add(fixed, 0, room + 1), `${figure()} bytes; ask again later$`);
-  await at(add(fixed, 0, room));
-  assert.equal(free(), 0);
-  const formed = await oneNode();
-  for (let n = 0; n < count + 10; n += 1) await at(add(formed, n, 1200));
 });

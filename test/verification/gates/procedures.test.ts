@@ -28,8 +28,7 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
     "What an ensemble survives": { reference: "It gives the sizes of majorities." },
     "Move to other NATS servers": { reference: "It introduces its two subsections, which have tests." },
     Upgrade: { reference: "It leads to docs/operations/UPGRADING.md." },
-    "Fixed members": { reference: "It lists restrictions, and leads to the procedures, which have tests." },
-    "When a fixed member waits": { reference: "It explains a finding of the health." },
+    "Ensembles in the options": { reference: "It explains an option." },
     "The data directory": { reference: "It lists files." },
     Limits: { reference: "It lists the resources of a node." },
     CPU: { reference: "It leads to the figures of docs/reference/PERFORMANCE.md." },
@@ -66,6 +65,9 @@ const excuses: Readonly<Record<string, Readonly<Record<string, Excuse>>>> = {
   },
   [upgrading]: {
     Upgrading: { reference: "It leads from each release to its procedure." },
+    "Fixed members": {
+      reference: "It leads to a procedure. See test/system/procedures/releases/fixed-members.e2e.test.ts.",
+    },
     "Until finalize": { reference: "It describes a state of the upgrade." },
     "The migration of a directory": { reference: "It lists what a node does. See test/releases/migration.test.ts." },
     "Steps for stored data": { reference: "It lists differences between the releases." },

@@ -84,6 +84,7 @@ async function reapWithoutN1(seed: string, changesLeader: boolean) {
   await s.wait(1000);
   await loseMajority(s);
   // A removed member that meets one of the others would learn of its removal.
+  s.cluster.network.rules.add({ pick: { to: ["n1"], kinds: ["probed"] }, act: "lose" });
   s.cluster.start("n1");
   await s.wait(1500);
   return story;

@@ -74,9 +74,11 @@ describe("ensureKeyspace", () => {
     expect(await wanted()).toEqual([1, 1, 1, 1]);
   });
 
-  it("refuses the name of an ensemble with fixed members", async () => {
-    const cluster = await new KeyspaceCluster(three, { ensembles: ["fixed"] }).begin(0);
-    expect(await cluster.end(cluster.app.admin.ensureKeyspace("fixed"))).toBe("ENSEMBLE_EXISTS");
+  it("refuses the name of an ensemble of the nodes' options", async () => {
+    const cluster = new KeyspaceCluster(three);
+    cluster.declared = { named: { members: three } };
+    await cluster.begin(0);
+    expect(await cluster.end(cluster.app.admin.ensureKeyspace("named"))).toBe("ENSEMBLE_EXISTS");
   });
 });
 

@@ -21,7 +21,9 @@ import { VirtualClock } from "#test/support/virtual-clock";
 
 const [lock, semaphore, counter] = [lockKey("lock", "job"), lockKey("semaphore", "pool"), lockKey("counter", "n")];
 const done: Result = { code: "ok", value: null, version: "", message: "" };
-const answerOf = ({ code, value }: Result): unknown => (code === "ok" ? fromJsonBytes(value) : code);
+/** The time at which the leader began is left out of a renewal's result. */
+const answerOf = ({ code, value }: Result): unknown =>
+  code === "ok" ? { ...(fromJsonBytes(value) as object), sinceMs: undefined } : code;
 const claimOf = (id: string) => ({
   do: "acquire",
   session: id,
