@@ -68,10 +68,16 @@ const type: Schema = {
   description: "How `value` is encoded in this request. Default: `json`.",
 };
 const ttlMs = integer("The entry expires after this time.", { minimum: 1, maximum: maxTtlMs });
+const keepTtl: Schema = {
+  type: "boolean",
+  description: "The entry keeps its expiry. If it has none, `ttlMs` applies.",
+};
 const guard = text("The `lock` that `acquire` has returned. The write fails with `LOCK_LOST` unless the lock is held.");
 const prefix = text('The keys that begin with this text. `""` selects all.');
 const cursor: Schema = { type: ["string", "null"], description: "The `cursor` of the previous reply." };
-const once = text("An idempotency key. Within 24 hours, calls with the same one take effect once.");
+const once = text(
+  "An idempotency key. Within 24 hours, calls with the same one take effect once, and one that differs is refused.",
+);
 const lock = text("The `lock` that `acquire` has returned.");
 const validForMs = integer("How long the lock is yours, counted from the moment when you sent the request.");
 const actor = {
@@ -118,6 +124,7 @@ const write = closed(
     value,
     type,
     ttlMs: { type: ["integer", "string"], description: 'The entry expires after this time, such as 500 or `"30s"`.' },
+    keepTtl,
     delete: { type: "boolean", description: "Deletes the key. It takes the place of `value`." },
   },
 );
@@ -164,7 +171,7 @@ export const callSchemas = {
   },
   put: {
     summary: "Writes a key.",
-    request: request({ key, value }, { type, ttlMs, guard }),
+    request: request({ key, value }, { type, ttlMs, keepTtl, guard }),
     reply: written,
   },
   create: {
@@ -174,7 +181,10 @@ export const callSchemas = {
   },
   update: {
     summary: "Writes a key if it has this version, and else fails with `PRECONDITION_FAILED`.",
-    request: request({ key, value, version: text("The version that the key must have.") }, { type, ttlMs, guard }),
+    request: request(
+      { key, value, version: text("The version that the key must have.") },
+      { type, ttlMs, keepTtl, guard },
+    ),
     reply: written,
   },
   delete: {
@@ -250,9 +260,18 @@ export const callSchemas = {
     summary: "Adds to a counter, which starts at 0.",
     request: request(
       { name: text("The name of the counter.") },
-      { amount: integer("The number to add, which may be negative or 0.", { default: 1 }), once },
+      {
+        amount: integer("The number to add, which may be negative or 0.", { default: 1 }),
+        once,
+        ttlMs: { ...ttlMs, description: "The counter expires after this time, unless it has an expiry." },
+      },
     ),
     reply: open({ total: integer("The counter's value.") }),
+  },
+  "delete-counter": {
+    summary: "Removes a counter with its `once` keys. An absent counter is no error.",
+    request: request({ name: text("The name of the counter.") }),
+    reply: open({}),
   },
   "actor-send": {
     summary: "Stores an event for a durable actor. A worker applies it later.",

@@ -11,6 +11,7 @@ export interface Write {
   readonly value?: unknown;
   readonly type?: string;
   readonly ttlMs?: number | string;
+  readonly keepTtl?: boolean;
   readonly delete?: boolean;
 }
 
@@ -28,6 +29,7 @@ export interface CommitParts {
     readonly isDelete: boolean;
     readonly value?: unknown;
     readonly ttlMs?: number;
+    readonly keepTtl?: boolean;
   }[];
 }
 
@@ -36,18 +38,22 @@ export function valueIn({ value, type = "json" }: Write, warn: Warn): unknown {
 }
 
 /** @param field names `ttlMs` in an error. */
-export function expiryOf({ ttlMs: given }: Write, field = "ttlMs"): { readonly ttlMs?: number } {
-  if (given === undefined) return {};
+export function expiryOf(
+  { ttlMs: given, keepTtl }: Write,
+  field = "ttlMs",
+): { readonly ttlMs?: number; readonly keepTtl?: boolean } {
+  const kept = keepTtl === undefined ? {} : { keepTtl };
+  if (given === undefined) return kept;
   const ttlMs = typeof given === "number" ? given : given.length > 64 ? undefined : durationMsOf(given);
-  if (typeof ttlMs === "number") return { ttlMs };
+  if (typeof ttlMs === "number") return { ...kept, ttlMs };
   throw invalid(`"${field}" takes milliseconds, or a duration such as "30s", not ${formatArgument(given)}`);
 }
 
 /** @throws QuorateError INVALID_ARGUMENT */
 export function commitParts({ checks = [], writes = [] }: JsonCommit, warn: Warn): CommitParts {
   const decoded = writes.map((write, index) => {
-    const { key, value, type, ttlMs, delete: isDelete = false } = write;
-    if (isDelete ? [value, type, ttlMs].some((field) => field !== undefined) : value === undefined)
+    const { key, value, type, ttlMs, keepTtl, delete: isDelete = false } = write;
+    if (isDelete ? [value, type, ttlMs, keepTtl].some((field) => field !== undefined) : value === undefined)
       throw invalid(`"writes[${index}]" needs either a "value", which may have a "ttlMs", or "delete": true`);
     if (isDelete) return { key, isDelete };
     return { key, isDelete, value: valueIn(write, warn), ...expiryOf(write, `writes[${index}].ttlMs`) };

@@ -332,6 +332,7 @@ function showStatus(status: ClusterStatus, showsShards: boolean): string {
     ...heldBack(status),
     ...healthRows(status),
   ]);
+  const hasCounters = Object.values(status.ensembles).some(({ size }) => size?.counters !== undefined);
   const rows = Object.entries(status.ensembles).flatMap(([name, { leader, peers }]) => {
     if (!showsShards && keyspaceOf(name, status.keyspaces) !== undefined) return [];
     if (peers.length === 0) return [[name, "no member answers"]];
@@ -342,12 +343,14 @@ function showStatus(status: ClusterStatus, showsShards: boolean): string {
       state,
       state === "offline" ? "-" : String(epoch),
       state === "offline" ? "-" : trusted ? "yes" : "no",
-      ...[size?.keys, size?.tombstones, size?.bytes].map((count) => String(count ?? "-")),
+      ...[size?.keys, size?.tombstones, size?.bytes, ...(hasCounters ? [size?.counters] : [])].map((count) =>
+        String(count ?? "-"),
+      ),
       node === leader ? "leader" : showLag(lag),
     ]);
   });
   if (rows.length === 0) return head + showRing(status);
-  return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", "KEYS", "TOMBSTONES", "BYTES", ""], ...rows])}${showKeyspaces(status)}${showPlacement(status)}${showRing(status)}`;
+  return `${head}\n${table([["ENSEMBLE", "PEER", "NODE", "STATE", "EPOCH", "TRUSTED", "KEYS", "TOMBSTONES", "BYTES", ...(hasCounters ? ["COUNTERS"] : []), ""], ...rows])}${showKeyspaces(status)}${showPlacement(status)}${showRing(status)}`;
 }
 
 /** A younger lag is that of writes on their way. */

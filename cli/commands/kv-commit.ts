@@ -12,7 +12,7 @@ import { checkUserEnsemble } from "../input/user-data.ts";
 const help = `
 The commit is one JSON object with the arrays "checks" and "writes":
   {"key":K,"version":V}            a check: the key must have this version, or must not exist if V is null
-  {"key":K,"value":X,"ttlMs":MS}   a write; "ttlMs" is optional, and so is "type": json, text, bytes or tagged
+  {"key":K,"value":X,"ttlMs":MS}   a write; "ttlMs" is optional, and so are "keepTtl" and "type": json, text, bytes or tagged
   {"key":K,"delete":true}          a delete
 
 Examples:

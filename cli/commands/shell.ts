@@ -77,7 +77,7 @@ export function addShellCommand(
 }
 
 /** These commands need nothing but the shell's connection. */
-const offered = new Set(["kv", "ring", "cluster", "locks"]);
+const offered = new Set(["kv", "counter", "ring", "cluster", "locks"]);
 
 function commandsOf(program: Command): ShellCommands {
   const groups = program.commands.filter((command) => offered.has(command.name()));

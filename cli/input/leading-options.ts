@@ -10,7 +10,7 @@ const connectionFlags: ReadonlySet<string> = new Set([
   "--timeout",
 ]);
 /** The commands that have subcommands. */
-export const commandGroups: ReadonlySet<string> = new Set(["kv", "ring", "cluster", "actors"]);
+export const commandGroups: ReadonlySet<string> = new Set(["kv", "counter", "ring", "cluster", "actors"]);
 
 /**
  * Moves such options, and `--json`, directly behind the command's name, where the command parses them as its own. So a

@@ -6,7 +6,7 @@ import process from "node:process";
 import { cacheDirOf } from "./cache-dir.ts";
 
 /** Scripts run these commands often. None of them loads a user's code, which the cache would copy. */
-const cachedCommands = new Set(["kv", "lock", "locks", "cluster", "ring"]);
+const cachedCommands = new Set(["kv", "counter", "lock", "locks", "cluster", "ring"]);
 const writableByAll = 0o002;
 
 function isOwn(folder: string): boolean {

@@ -43,8 +43,8 @@ export function afterWriting(disk: DiskRoom | undefined, bytes: number): DiskRoo
 }
 
 /** Estimates the disk space of a copy. An eighth is added for garbage, and for the writes during a move. */
-export function copyBytesOf({ keys, tombstones, bytes }: EnsembleSize): number {
-  return Math.ceil((9 / 8) * (bytes + recordOverheadBytes * (keys + tombstones)));
+export function copyBytesOf({ keys, counters = 0, tombstones, bytes }: EnsembleSize): number {
+  return Math.ceil((9 / 8) * (bytes + recordOverheadBytes * (keys + counters + tombstones)));
 }
 
 /** The memory that a node has for the indexes of its ensembles. */

@@ -83,6 +83,6 @@ async function writeCounter(
   // A release up to 0.3.0 may have added the total, and has then forgotten that after a day.
   const mayBeDone = async (): Promise<boolean> =>
     isContinued && (await internalsOf(store).readCount(name, call)) === count;
-  if (once === undefined && (count === 0 || (await mayBeDone()))) return true;
+  if (once === undefined && (await mayBeDone())) return true;
   return (await internalsOf(store).restoreCount(line, call)) === count;
 }

@@ -7,7 +7,7 @@
 export const ignoredByAll: readonly string[] = ["readRepair"];
 
 /** These options set a condition or a lifetime for a write. Only reads may ignore them: a write that did so would not do what its caller expects. */
-const changeOptions = ["guard", "ttlMs", "session", "mode", "ifAvailable", "weight", "value", "once"];
+const changeOptions = ["guard", "ttlMs", "keepTtl", "session", "mode", "ifAvailable", "weight", "value", "once"];
 
 /**
  * These options narrow what a call returns. Calls on a single key ignore them. A range write such as `clear` must not, because ignoring `limit` would

@@ -136,6 +136,26 @@ it("add counts once for each idempotency key", async () => {
   expect(await store.counter("visits").get()).toBe(6);
 });
 
+it("a counter refuses another amount, expires, and can be deleted", async () => {
+  const add = (amount: number, more = {}) => ask("add", { name: "rate", amount, ...more });
+  expect(await add(1, { once: "x", ttlMs: 3_600_000 })).toEqual({ total: 1 });
+  expect(await add(2, { once: "x" })).toEqual(refusal("INVALID_ARGUMENT"));
+  await cluster().advance(7_200_000);
+  expect([await add(3), await ask("delete-counter", { name: "rate" }), await add(0)]).toEqual([
+    { total: 3 },
+    {},
+    { total: 0 },
+  ]);
+});
+
+it("put, update and commit keep an expiry", async () => {
+  const write = { key: "kept", value: 1, keepTtl: true };
+  await store.put("kept", 0, { ttlMs: 3_600_000 });
+  await ask("update", { ...write, ...(await ask("put", write)) });
+  await ask("commit", { writes: [{ ...write, value: 2 }] });
+  expect(await store.get("kept")).toMatchObject({ value: 2, expiresInMs: expect.any(Number) });
+});
+
 it("actor-get waits for the snapshot after its cursor", async () => {
   const states = { shut: { on: { OPEN: "open" } }, open: {} };
   const doors = durable(createMachine({ id: "door", initial: "shut", states }), { store });

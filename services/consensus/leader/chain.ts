@@ -94,6 +94,10 @@ export class Chain<Queue extends ChainQueue> {
     this.waiting += 1;
   }
 
+  get lastObject(): StoredObject {
+    return this.#last.object;
+  }
+
   get #last(): Link {
     return this.#links.at(-1) as Link;
   }

@@ -178,14 +178,13 @@ async function* readEnsemble(
  */
 function* userDataIn(key: string, value: Uint8Array, reading: number): Generator<DumpItem> {
   const expiry = expiryIn(value);
+  const ageMs = Math.max(0, reading - (expiry?.stamp ?? reading));
+  const ttlMs = Math.max(1, (expiry?.ttlMs ?? 0) - ageMs);
   if (!isLockKey(key)) {
     if (expiry === null) yield { key: userKeyOf(key), value };
-    else if (expiry.session === "") {
-      const ageMs = Math.max(0, reading - (expiry.stamp ?? reading));
-      yield { key: userKeyOf(key), value: valueIn(value), ttlMs: Math.max(1, expiry.ttlMs - ageMs) };
-    }
+    else if (expiry.session === "") yield { key: userKeyOf(key), value: valueIn(value), ttlMs };
   } else {
-    const saved = savedLockOf(key, value);
+    const saved = savedLockOf(key, value, expiry === null ? undefined : ttlMs);
     if (saved !== null) yield saved;
   }
 }

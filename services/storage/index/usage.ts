@@ -1,5 +1,6 @@
 /** Counts what the objects of a store take: their size for users by ensemble, and their live bytes by log file. */
 import type { EnsembleSize } from "#protocol/consensus/size";
+import { countersStart } from "#protocol/operations/lock";
 import { isInternalKey } from "#protocol/operations/stored-key";
 import { fileAt, hasFlag, isTombstoneIn, keyAt, keyBytesIn, largeFlag, lengthAt, valueBytesAt } from "./row.ts";
 import { offsetOf, type Row, type Rows } from "./rows.ts";
@@ -25,6 +26,7 @@ export class StoreUsage {
 
 export class Usage {
   #keys = 0;
+  #counters = 0;
   #tombstones = 0;
   #bytes = 0;
   readonly #rows: Rows;
@@ -39,7 +41,12 @@ export class Usage {
   }
 
   get size(): EnsembleSize {
-    return { keys: this.#keys, tombstones: this.#tombstones, bytes: this.#bytes };
+    return {
+      keys: this.#keys,
+      tombstones: this.#tombstones,
+      bytes: this.#bytes,
+      ...(this.#counters > 0 && { counters: this.#counters }),
+    };
   }
 
   /** Counts a row, or with the sign -1 its end. */
@@ -50,6 +57,7 @@ export class Usage {
     const valueBytes = view.getUint32(at + valueBytesAt, true);
     if (isTombstoneIn(view, at)) this.#tombstones += sign;
     else if (view.getUint8(at + keyAt) !== 0 || !isInternalKey(this.#rows.key(row))) this.#keys += sign;
+    else if (this.#rows.key(row).startsWith(countersStart)) this.#counters += sign;
     this.#bytes += sign * (keyBytes + valueBytes);
     const bodyBytes = view.getUint32(at + lengthAt, true) + (hasFlag(view, at, largeFlag) ? valueBytes : 0);
     this.#store.add(view.getUint32(at + fileAt, true), sign * (this.#entryBytes + keyBytes + bodyBytes));

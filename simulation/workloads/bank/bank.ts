@@ -5,6 +5,7 @@ import { streamOf, type SeededRandom } from "../../random.ts";
 import { Auditor } from "./auditor.ts";
 import { codeOf, pause } from "../stage.ts";
 import { bankKeys, Books } from "./books.ts";
+import { pay } from "./payer.ts";
 import { Teller } from "./teller.ts";
 import { losslessKinds } from "../../faults.ts";
 import type { Workload, WorkloadKind } from "../workload.ts";
@@ -60,6 +61,10 @@ class Bank implements Workload {
         this.#shifts.set(teller, shift);
         return shift;
       });
+    for (const name of ["payer1", "payer2"]) {
+      const client = this.#cluster.client(name);
+      this.#books.run(client, () => pay(client, this.#books, this.#random(name), untilMs));
+    }
     this.#books.run(this.#auditorClient, () => this.#auditor.audit(untilMs));
     this.#books.run(this.#auditorClient, () => this.#auditor.mirror(untilMs));
     this.#books.run(this.#auditorClient, () => this.#auditor.watch());

@@ -42,8 +42,12 @@ export async function ttls(attempt: Attempt): Promise<void> {
     ({ expiresInMs }) => expiresInMs && Math.round(expiresInMs / longMs),
   );
   attempt.expect("the TTLs in hours", hours, [undefined, 1, undefined]);
-  const { value } = await store.modifyWith(`${prefix}longer`, followName, { argument: "next" });
-  attempt.expect("a modifier on an expiring entry", value, "next<longer");
+  const kept = await store.modifyWith(`${prefix}longer`, followName, { argument: "next" }, { keepTtl: true });
+  attempt.expect(
+    "a modifier on an expiring entry",
+    [kept.value, Math.round((kept.expiresInMs ?? 0) / longMs)],
+    ["next<longer", 1],
+  );
 }
 
 /** A session takes exactly its own entries with it, whether it ends or its process dies. */

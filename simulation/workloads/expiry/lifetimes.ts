@@ -23,8 +23,8 @@ export interface Life {
 export interface Reading {
   readonly sentMs: number;
   readonly answeredMs: number;
-  /** Null if the entry was absent. */
-  readonly expiresInMs: number | null;
+  /** Null if the entry was absent. A counter does not tell its time. */
+  readonly expiresInMs: number | null | "some";
 }
 
 /** Readings and stamps are whole milliseconds. */
@@ -33,9 +33,10 @@ const roundingMs = 2;
 /** @returns the violation, or null. */
 export function judgeLife(life: Life, read: Reading, gaps: readonly Gap[], clockDrift: number): string | null {
   const { key, ttlMs } = life;
-  const leftMs = read.expiresInMs ?? 0;
+  const leftMs = typeof read.expiresInMs === "number" ? read.expiresInMs : 0;
   const shortMs = ttlMs - leftMs - (read.answeredMs - life.sentMs);
-  if (shortMs > roundingMs) return `${key} with a TTL of ${ttlMs} ms ends ${Math.round(shortMs)} ms early`;
+  if (shortMs > roundingMs && read.expiresInMs !== "some")
+    return `${key} with a TTL of ${ttlMs} ms ends ${Math.round(shortMs)} ms early`;
   if (read.expiresInMs === null) return null;
   let ledMs = read.sentMs - life.acknowledgedMs;
   let lostMs = 0;

@@ -1,17 +1,19 @@
-/** Clients that give entries a TTL in each possible way, and read them until they are gone. */
-import type { Session } from "#services/types/public-types";
+/** Clients that give entries a TTL in each possible way, and read and rewrite them until they are gone. */
+import type { Entry, Session } from "#services/types/public-types";
 import { defaultSettings } from "#protocol/settings";
 import { type Cluster, homeTag, type SimulatedClient } from "../../cluster.ts";
 import type { SeededRandom } from "../../random.ts";
-import { pause } from "../stage.ts";
-import { type Gap, judgeLife, type Life } from "./lifetimes.ts";
+import { codeOf, pause } from "../stage.ts";
+import { type Gap, judgeLife, type Life, type Reading } from "./lifetimes.ts";
 
-const ways = ["put", "create", "touch", "commit", "session"] as const;
+const ways = ["put", "create", "touch", "commit", "session", "counter", "counter"] as const;
+/** The first addition to a counter is so large that no later window reaches it. */
+const firstAmount = 1_000_000;
 /** The session outlasts every run. */
 const sessionTtlMs = 3_600_000;
 
 export class Writers {
-  readonly counts = { writes: 0, reads: 0, expired: 0 };
+  readonly counts = { writes: 0, reads: 0, expired: 0, kept: 0, additions: 0 };
   readonly #cluster: Cluster;
   readonly #gaps: () => readonly Gap[];
 
@@ -32,10 +34,12 @@ export class Writers {
       await pause(client, random.below(turn === 0 ? 1000 : 4000));
       // Each turn has a new key, because a write with an unknown outcome may take effect later.
       const key = `${homeTag}${client.name}/${turn}`;
-      const sentMs = await this.#write(client, key, ttlMs, random.pick(ways)).catch(() => null);
+      const way = random.pick(ways);
+      const sentMs = await this.#write(client, key, ttlMs, way).catch(() => null);
       if (sentMs === null) continue;
       this.counts.writes += 1;
-      await this.#follow(client, { key, ttlMs, sentMs, acknowledgedMs: cluster.nowMs }, random);
+      const life = { key, ttlMs, sentMs, acknowledgedMs: cluster.nowMs };
+      await this.#follow(client, life, random, way === "counter");
     }
   }
 
@@ -46,27 +50,66 @@ export class Writers {
     if (way === "touch") await ensemble.put(key, "here", { ttlMs: 2 * ttlMs });
     const sentMs = this.#cluster.nowMs;
     if (way === "touch") await ensemble.touch(key, ttlMs);
+    else if (way === "counter") await ensemble.counter(key).add(firstAmount, { ttlMs });
     else if (way === "create") await ensemble.create(key, "here", { ttlMs });
     else if (way === "commit") await ensemble.atomic().put(key, "here", { ttlMs }).put(`${key}/2`, "here").commit();
     else await ensemble.put(key, "here", { ttlMs, ...(session && { session }) });
     return sentMs;
   }
 
-  async #follow(client: SimulatedClient, life: Life, random: SeededRandom): Promise<void> {
+  async #follow(client: SimulatedClient, life: Life, random: SeededRandom, isCounter: boolean): Promise<void> {
     const cluster = this.#cluster;
     for (;;) {
       await pause(client, random.exponential(Math.min(life.ttlMs / 3, 1000)));
       const sentMs = cluster.nowMs;
-      const entry = await client.ensemble.get(life.key).catch(() => null);
-      if (entry === null) continue;
+      const reading = isCounter ? this.#count(client, life, random) : this.#read(client, life, random);
+      const expiresInMs = await reading.catch((error: unknown) => void codeOf(error));
+      if (expiresInMs === undefined) continue;
       this.counts.reads += 1;
-      const expiresInMs = entry === undefined ? null : (entry.expiresInMs ?? Infinity);
       const read = { sentMs, answeredMs: cluster.nowMs, expiresInMs };
       const what = judgeLife(life, read, this.#gaps(), defaultSettings.clockDrift);
       if (what !== null) cluster.violate({ judge: "expiry", what, atMs: cluster.nowMs });
-      if (entry !== undefined) continue;
+      if (expiresInMs !== null) continue;
       this.counts.expired += 1;
       return;
     }
+  }
+
+  /** Each rewrite depends on the version, because one that came after the expiry would make a new entry. */
+  async #read(
+    { ensemble }: SimulatedClient,
+    { key, ttlMs }: Life,
+    random: SeededRandom,
+  ): Promise<Reading["expiresInMs"]> {
+    const leftOf = (entry: Entry<string> | undefined) => (entry === undefined ? null : (entry.expiresInMs ?? Infinity));
+    const entry = await ensemble.get(key);
+    if (entry === undefined || random.chance(0.6)) return leftOf(entry);
+    const options = { keepTtl: true, ttlMs: random.pick([undefined, ttlMs]) };
+    const way = random.pick(["update", "commit", "transaction"]);
+    this.counts.kept += 1;
+    if (way === "update") return leftOf(await ensemble.update(key, entry.version, "kept", options));
+    if (way === "commit") await ensemble.atomic().check(key, entry.version).put(key, "kept", options).commit();
+    else await ensemble.transaction(async (tx) => (await tx.get(key)) && tx.put(key, "kept", options));
+    return leftOf(await ensemble.get(key));
+  }
+
+  /** Concurrent additions share a chain. None of them may prolong the window, or get the total of another. */
+  async #count(
+    { ensemble }: SimulatedClient,
+    { key, ttlMs }: Life,
+    random: SeededRandom,
+  ): Promise<Reading["expiresInMs"]> {
+    const counter = ensemble.counter(key);
+    const add = (): Promise<number> => counter.add(1, { ttlMs: random.pick([undefined, ttlMs]) });
+    const totals = await Promise.all(Array.from({ length: random.below(5) }, add));
+    const own = totals.filter((total) => total > firstAmount);
+    this.counts.additions += totals.length;
+    if (new Set(own).size < own.length)
+      this.#cluster.violate({
+        judge: "counters",
+        what: `${key} has returned ${own.join(", ")}`,
+        atMs: this.#cluster.nowMs,
+      });
+    return Math.min(...(totals.length > 0 ? totals : [await counter.get()])) >= firstAmount ? "some" : null;
   }
 }

@@ -89,6 +89,7 @@ export class Caller {
       renew: turns,
       release: turns,
       add: this.#useCounters(),
+      "delete-counter": this.#deleteCounters(),
       "actor-send": mailbox,
       "actor-get": mailbox,
       "actor-list": mailbox,
@@ -135,6 +136,19 @@ export class Caller {
       return reply.error === undefined ? reply.total : reply.error.code;
     };
     for (; !this.#stage.isHealed; await this.#rest(3000)) await this.#stage.additions.perform(add, this.#random);
+  }
+
+  async #deleteCounters(): Promise<void> {
+    for (let turn = 0; !this.#stage.isHealed; turn += 1) {
+      await this.#rest(10_000);
+      const isSameEra = this.#stage.sameEra();
+      const name = `${this.client.name}/${turn}`;
+      if ((await this.#ask("add", { name })).error !== undefined) continue;
+      if ((await this.#ask("delete-counter", { name })).error !== undefined) continue;
+      const reply = await this.#ask<{ total: number }>("add", { name, amount: 0 });
+      if (reply.error === undefined && reply.total !== 0 && isSameEra())
+        this.#stage.found("counters", `the deleted counter ${name} has the total ${reply.total}`);
+    }
   }
 
   async #follow(): Promise<void> {

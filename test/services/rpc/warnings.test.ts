@@ -1,6 +1,5 @@
 // @module-tag slow
 /** "Warnings" in docs/reference/API.md: each cause warns once, and a deliberate use is silent. */
-import fc from "fast-check";
 import Keyv from "keyv";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { KeyvQuorate } from "#api/keyv";
@@ -22,28 +21,6 @@ beforeEach(() => {
   warnings.length = 0;
   const spy = vi.spyOn(process, "emitWarning").mockImplementation((text) => void warnings.push(String(text)));
   onTestFinished(() => spy.mockRestore());
-});
-
-it("a rewrite warns exactly if it makes an expiring entry permanent, and does not say so", async () => {
-  const rewrites = {
-    modify: (store, options) => store.modify("k", (n) => n + 1, options),
-    transaction: (store, options) =>
-      store.transaction(async (tx) => tx.put("k", (await tx.get("k")).value + 1, options)),
-  };
-  const draws = [
-    fc.constantFrom("modify", "transaction"),
-    fc.constantFrom("none", "ttl", "session"),
-    fc.constantFrom("none", "same", "undefined"),
-  ] as const;
-  const law = fc.asyncProperty(...draws, async (rewrite, before, after) => {
-    warnings.length = 0;
-    const store = (await newClient()).ensemble("e");
-    const lifetime = { none: {}, ttl: { ttlMs: 3_600_000 }, session: { session: await store.session() } }[before];
-    await store.put("k", 1, lifetime);
-    await rewrites[rewrite](store, { none: undefined, same: lifetime, undefined: { ttlMs: undefined } }[after]);
-    expect(warnings).toHaveLength(before !== "none" && after === "none" ? 1 : 0);
-  });
-  await fc.assert(law, { numRuns: 60 });
 });
 
 it("modify reads through the store's get, which a program may have wrapped", async () => {

@@ -32,7 +32,7 @@ function newLeader(next: Uint8Array | null = null) {
     isSessionAlive: () => true,
     leader: {
       submit: ({ key }, respond) => {
-        looked.push(key);
+        if (key !== expiryClockKey) looked.push(key);
         expiries.written(key, next);
         respond({ code: "absent", value: null, version: "", message: "" });
       },

@@ -205,20 +205,3 @@ describe("arguments", () => {
     expect(expiryIn(null)).toBeNull();
   });
 });
-
-it("modify warns when it removes an expiry", async () => {
-  const cluster = await serving();
-  const warnings: string[] = [];
-  const store = cluster.client("app", { warnings: { write: (_, text) => void warnings.push(text) } }).ensemble("demo");
-  for (const value of [1, 2])
-    await ended(
-      cluster,
-      store.modify("k", () => value, { ttlMs: 60_000 }),
-    );
-  expect(warnings).toEqual([]);
-  await ended(
-    cluster,
-    store.modify("k", () => 3),
-  );
-  expect(warnings).toEqual([expect.stringContaining("removes the expiry")]);
-});

@@ -7,7 +7,7 @@ const value = withExpiry({ ttlMs: 60_000, session: "", sessionTtlMs: 0 }, Uint8A
 
 it("a stamp needs both a reading that a quorum has stored, and a valid lease", async () => {
   const x = new LeaderHarness();
-  const stamp = (): number | undefined => expiryIn(x.features.expiry.stamp(value))?.stamp;
+  const stamp = (): number | undefined => expiryIn(x.features.expiry.stamp("k", value))?.stamp;
   x.features.expiry.start();
   x.renew();
   x.submit("put", "k", { value });

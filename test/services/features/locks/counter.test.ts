@@ -42,7 +42,7 @@ it("answers a repeated id with its first count for a day", () => {
   const { clock, add, total, ids } = counting();
   expect([total(), add("a"), add(""), add(""), add("b", { by: 0 })]).toEqual([0, 1, 2, 3, 3]);
   clock.pass(dayMs - 1);
-  expect([add("a"), add("b"), total()]).toEqual([1, 3, 3]);
+  expect([add("a"), add("b", { by: 0 }), total()]).toEqual([1, 3, 3]);
   clock.pass(1);
   expect([add("a"), ids()]).toEqual([4, "a"]);
 });

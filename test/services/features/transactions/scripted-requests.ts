@@ -1,5 +1,6 @@
 /** The client's side of transactions in virtual time. The test plays the leader, and answers each request itself. */
 import { type ErrorCode, QuorateError } from "#common/errors";
+import { keptExpiryFeature } from "#protocol/cluster/features";
 import type { ClientResponse } from "#protocol/messages";
 import { type Commit, type CommitConflict, decodeCommit } from "#protocol/operations/commit";
 import { toJsonBytes } from "#protocol/operations/lock";
@@ -45,7 +46,10 @@ export function scriptedClient(ensemble = "demo") {
     });
     return answered.then((answer) => {
       if (typeof answer === "string") throw new QuorateError(answer, "the request has failed");
-      return result({ code: "ok", value: null, version: "", message: "", ...answer } as ClientResponse, null as never);
+      return result(
+        { code: "ok", value: null, version: "", message: "", ...answer } as ClientResponse,
+        { features: [keptExpiryFeature] } as never,
+      );
     });
   };
   const ports = {
@@ -71,7 +75,15 @@ export function scriptedClient(ensemble = "demo") {
     return seen;
   };
   const kinds = (): string => sent.map(({ kind }) => kind).join(" ");
-  return { ...transactionCalls<unknown>(ensemble, ports), clock, ports, sent, answer, follow, kinds };
+  return {
+    ...transactionCalls<unknown>(ensemble, ports, () => Promise.reject(new Error("the test settles no key"))),
+    clock,
+    ports,
+    sent,
+    answer,
+    follow,
+    kinds,
+  };
 }
 
 /** Runs promise jobs, but not the end of the turn. */

@@ -17,5 +17,19 @@ export const expiry: readonly Plant[] = [
   unstoredClock,
   plant("late", "a leader does not store the clock while it leads", [[clock, "const termMs =", "return; $&"]]),
   plant("late", "a leader takes every TTL for a long one", [[clock, "shortestTtlMs / 100", "86_400_000 / 100"]]),
+  plant("late", "keepTtl starts the TTL again", [
+    [
+      "services/features/expiry/expiries.ts",
+      "return this.#withPresentDeadline(key, withoutKeepMark(value));",
+      'value = key.startsWith("\\0") ? this.#withPresentDeadline(key, withoutKeepMark(value)) : this.stamp(key, withoutKeepMark(value)); if (value) return value;',
+    ],
+  ]),
+  plant("late", "each addition prolongs the window of a counter", [
+    [
+      "services/features/locks/lock-operations.ts",
+      "if (isExpiring(present))",
+      "if (isExpiring(present) && ttlMs === undefined)",
+    ],
+  ]),
   plant("early", "a leader counts 50 ms that have not passed", [[clock, "this.#origin.atMs + (stamp", "-50 + $&"]]),
 ];

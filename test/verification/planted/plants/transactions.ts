@@ -44,6 +44,36 @@ const x1Recover: Plant = {
   judge: "serializability",
 };
 
+const once = "services/features/transactions/client/once.ts";
+
+const x10Receipt: Plant = {
+  name: "X10 receipt",
+  what: "a transaction with once reads its receipt outside of its commit",
+  edits: [[once, "await tx.get(key);", "await ran(store.settle(key, rest()));"]],
+  run: bank(2),
+  // Slow disks make the payers overlap.
+  script: (script) =>
+    script.at(600, () => {
+      for (const name of script.cluster.nodeNames) script.cluster.host(name).disk.fsyncUs = 50_000;
+    }),
+  seeds,
+  judge: /has the result/,
+};
+
+const x10Settle: Plant = {
+  name: "X10 settle",
+  what: "a transaction with once leaves an unknown outcome to its caller",
+  edits: [[once, "while (leftMs() > 0)", "while (ran(false))"]],
+  run: bank(4),
+  script: (script) =>
+    script.repeat(1200, 2500, 2, ({ leader }) => {
+      script.lose({ from: [leader], holding: isPutOf(commitRecordKey) });
+      script.after(400, () => script.restart(leader, 1000));
+    }),
+  seeds,
+  judge: /unknown before its timeout/,
+};
+
 const x1Record: Plant = {
   name: "X1 record",
   what: "the commit record omits its last write",
@@ -147,4 +177,14 @@ const x5Mirror: Plant = {
   judge: "bank",
 };
 
-export const transactions: readonly Plant[] = [x1Recover, x1Record, x2, x4Refusal, x4Settle, x5Watch, x5Mirror];
+export const transactions: readonly Plant[] = [
+  x1Recover,
+  x1Record,
+  x10Receipt,
+  x10Settle,
+  x2,
+  x4Refusal,
+  x4Settle,
+  x5Watch,
+  x5Mirror,
+];

@@ -50,7 +50,7 @@ describe("reads", () => {
     expect(seen).toHaveBeenCalledWith([a, undefined, a]);
     expect([(await ended(tx.get("a"))).result, sent.length, attempt.pendingReads]).toEqual([a, 2, 0]);
     expect(attempt.checks).toEqual([
-      { key: "a", version: "1.1" },
+      { key: "a", version: "1.1@" },
       { key: "b", version: "" },
     ]);
     expect((await ended(attempt.finish())).code).toBe("ok");

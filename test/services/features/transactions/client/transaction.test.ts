@@ -33,7 +33,7 @@ it("commits its reads and writes in the time that is left, and leaves nothing be
     [1000, 900].map((timeoutMs) => ({ timeoutMs, signal: stop.signal })),
   );
   const contender = { attemptMs: 100, step: "attempt" };
-  expect(sent[1]?.commit).toMatchObject({ checks: [{ key: "a", version: "1.1" }], writes: [{ key: "b" }], contender });
+  expect(sent[1]?.commit).toMatchObject({ checks: [{ key: "a", version: "1.1@" }], writes: [{ key: "b" }], contender });
   void ports.claims.close();
   expect([call.result, kinds(), clock.armed]).toEqual(["result", "get commit", 0]);
 });
