@@ -84,5 +84,6 @@ async function writeCounter(
   const mayBeDone = async (): Promise<boolean> =>
     isContinued && (await internalsOf(store).readCount(name, call)) === count;
   if (once === undefined && (await mayBeDone())) return true;
-  return (await internalsOf(store).restoreCount(line, call)) === count;
+  // A count of 0 changes no total, but the receipts of a counter count only while it exists.
+  return (await internalsOf(store).restoreCount(line, call)) === count || count === 0;
 }
