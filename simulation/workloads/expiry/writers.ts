@@ -84,7 +84,7 @@ export class Writers {
     const leftOf = (entry: Entry<string> | undefined) => (entry === undefined ? null : (entry.expiresInMs ?? Infinity));
     const entry = await ensemble.get(key);
     if (entry === undefined || random.chance(0.6)) return leftOf(entry);
-    const options = { keepTtl: true, ttlMs: random.pick([undefined, ttlMs]) };
+    const options = { keepTtl: true, ttlMs: random.chance(0.5) ? ttlMs : undefined };
     const way = random.pick(["update", "commit", "transaction"]);
     this.counts.kept += 1;
     if (way === "update") return leftOf(await ensemble.update(key, entry.version, "kept", options));
@@ -100,7 +100,7 @@ export class Writers {
     random: SeededRandom,
   ): Promise<Reading["expiresInMs"]> {
     const counter = ensemble.counter(key);
-    const add = (): Promise<number> => counter.add(1, { ttlMs: random.pick([undefined, ttlMs]) });
+    const add = (): Promise<number> => counter.add(1, { ttlMs: random.chance(0.5) ? ttlMs : undefined });
     const totals = await Promise.all(Array.from({ length: random.below(5) }, add));
     const own = totals.filter((total) => total > firstAmount);
     this.counts.additions += totals.length;
