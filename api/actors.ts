@@ -1,4 +1,5 @@
 /** The entry `quorate/actors`: runs XState machines as actors whose state lives in an ensemble. See docs/guides/ACTORS.md. */
+import { markClocks } from "#common/time-marks";
 import "./wiring/text-globals.ts";
 import process from "node:process";
 import type { AnyStateMachine } from "xstate";
@@ -103,6 +104,8 @@ export function eventTime(): number {
 export function stepTime(): number {
   return runningStepTime() ?? systemClock.wall();
 }
+
+markClocks(eventTime, stepTime);
 
 /**
  * Returns the metrics of several kinds as one text for Prometheus, which refuses a concatenation of them.

@@ -29,9 +29,25 @@ const isContainer = (value: unknown): value is object =>
 
 /** Lists the elements of a container, or its keys followed by its values. */
 function itemsOf(container: object): unknown[] {
-  if (isMap(container)) return [...container.keys(), ...container.values()];
-  if (Array.isArray(container) || isSet(container)) return [...container];
+  if (Array.isArray(container)) return [...container];
+  if (Symbol.iterator in container && isMap(container)) return [...container.keys(), ...container.values()];
+  if (Symbol.iterator in container && isSet(container)) return [...container];
   return (Object.keys(container) as unknown[]).concat(Object.values(container));
+}
+
+/** Compares a container with a result of `itemsOf`. It runs for each container in each step, so it copies little. */
+function hasItems(container: object, items: readonly unknown[]): boolean {
+  if (Array.isArray(container) || Symbol.iterator in container) {
+    const now = Array.isArray(container) ? (container as unknown[]) : itemsOf(container);
+    return now.length === items.length && items.every((item, at) => Object.is(item, now[at]));
+  }
+  const count = items.length / 2;
+  let at = 0;
+  for (const key in container) {
+    if (key !== items[at] || !Object.is((container as Record<string, unknown>)[key], items[count + at])) return false;
+    at += 1;
+  }
+  return at === count;
 }
 
 function refill(container: object, items: readonly unknown[]): void {
@@ -74,10 +90,8 @@ export class Checkpoint {
 
   /** Restores the containers that have changed, and returns them. If there are any, it calls `before` first. */
   restore(before?: () => void): object[] {
-    const changed = [...this.contents].filter(([container, items]) => {
-      const now = itemsOf(container);
-      return now.length !== items.length || now.some((item, at) => !Object.is(item, items[at]));
-    });
+    const changed: [object, readonly unknown[]][] = [];
+    this.contents.forEach((items, container) => hasItems(container, items) || changed.push([container, items]));
     if (changed.length > 0) before?.();
     return changed.map(([container, items]) => (refill(container, items), container));
   }

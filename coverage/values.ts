@@ -37,13 +37,14 @@ export interface KeyOptions {
    */
   readonly opaque: "refuse" | "name";
   /** If true, the order of keys and entries counts, and so do undefined fields and the fields of an error. */
-  readonly isExact?: boolean;
-  readonly notice?: (path: string, what: string) => void;
+  readonly isExact?: boolean | undefined;
+  readonly notice?: ((path: string, what: string) => void) | undefined;
 }
 
 /** Returns a canonical key: two values have the same key if they are structurally equal. @throws OpaqueValueError */
 export function keyOf(value: unknown, options: KeyOptions = { opaque: "refuse" }): string {
-  return textOf(value, "", { ...options, above: new Set(), known: new Map() });
+  const { isExact, notice } = options;
+  return textOf(value, "", { opaque: options.opaque, isExact, notice, above: new Set(), known: new Map() });
 }
 
 interface KeyWalk extends KeyOptions {

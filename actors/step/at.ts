@@ -1,12 +1,12 @@
 /** Makes delays from points in time. The symbols are the same in all copies of the package. */
+import { dated, stepTime } from "#common/time-marks";
 import type { Clock } from "#protocol/ports";
 import { formatArgument } from "#services/rpc/arguments";
 
-/** Under this key, the actor system of a step has the time from which its delays count. */
-export const stepTime = Symbol.for("quorate.stepTime");
-/** Under this key, it has the list of the dates that the step has computed. */
+export { isDated, stepTime } from "#common/time-marks";
+
+/** Under this key, the actor system of a step has the list of the dates that the step has computed. */
 export const computedDates = Symbol.for("quorate.computedDates");
-const dated = Symbol.for("quorate.at");
 
 /** One call of a delay that `at` has made. */
 export interface ComputedDate {
@@ -22,11 +22,6 @@ interface DelayArgs extends Pick<ComputedDate, "context" | "event"> {
 
 export function dateText(time: number): string {
   return new Date(time).toJSON() ?? String(time);
-}
-
-/** Whether `at` has made this delay. */
-export function isDated(delay: unknown): boolean {
-  return typeof delay === "function" && dated in delay;
 }
 
 /** Implements `at`. The clock and `onPlainDelay` are used only outside of a durable actor. */

@@ -5,7 +5,7 @@ import type { CoverageItem } from "#coverage/plan/cover";
 import type { Report } from "#coverage/emit/report";
 import { toHtml } from "#coverage/emit/html-report";
 import { toJUnit } from "#coverage/emit/junit-report";
-import { differenceLines, printable, toText } from "#coverage/emit/text-report";
+import { differenceLines, printable, toDifferences, toText } from "#coverage/emit/text-report";
 import { firstModel, generateTests, isBinding, openProject, type Result } from "#coverage/project/generate";
 import type { GivenOptions } from "#coverage/project/job";
 import { chartDefinition } from "#visualizer/chart/definition";
@@ -46,7 +46,8 @@ export async function reportPlans(
       for (const line of differenceLines(result.report)) terminal.err(`${printable(line)}\n`);
     // `run` is that of a new plan, and its success says nothing about the file that is checked.
     const run = options.check === true && result.report.run?.failed === 0 ? null : result.report.run;
-    if (options.report === "text") terminal.out(prefix + toText({ ...result.report, run }));
+    if (options.report === "text" && result.isRefused) terminal.out(toDifferences(result.report, prefix));
+    else if (options.report === "text") terminal.out(prefix + toText({ ...result.report, run }));
     else if (results.length > 1 && options.report !== "json" && options.report !== "junit")
       terminal.err(`note: this report leaves out the child machine ${printable(result.report.machine)}\n`);
   });
@@ -73,7 +74,7 @@ async function formatReports(results: readonly Result[], options: PlanOptions, i
   // The inspector's diagram of the chart is coloured by how often the tests take each transition.
   const { layoutChart } = await ifInstalled(() => import("#visualizer/chart/layout"));
   const heat = svgHeat(found.taken, found.visited);
-  const picture = chartSvg(await layoutChart(chartDefinition(plan.model.machine)), { heat });
+  const picture = chartSvg(await layoutChart(withoutSecrets(chartDefinition(plan.model.machine))), { heat });
   return options.report === "html" ? toHtml(found, picture) : picture;
 }
 

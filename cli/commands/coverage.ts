@@ -10,7 +10,7 @@ import { loadOptions } from "#coverage/project/generate";
 import { ifInstalled, type PlanOptions, reportKinds, reportPlans } from "../charts/plan-reports.ts";
 import { expandCharts, expandPaths } from "#coverage/project/globs";
 import { loadModel } from "#coverage/project/load";
-import { isFolder } from "#coverage/project/targets";
+import { isFolder } from "#coverage/project/machine-files";
 import { defaultSeconds } from "#coverage/project/written";
 import { effortOption } from "../charts/effort.ts";
 import { fitForLogs, withBlockedUserCode } from "../charts/user-code.ts";

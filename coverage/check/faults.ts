@@ -6,6 +6,7 @@ import type { AnyModel } from "../model.ts";
 import { MachineFailure, startsOf } from "../plan/explore.ts";
 import { defectsOf } from "../plan/lint.ts";
 import { Proofs } from "../plan/proofs.ts";
+import { withoutSecretData } from "../secrets.ts";
 import { Stepper } from "../world.ts";
 import { discardedActions } from "./discarded.ts";
 import type { Fault } from "./finding.ts";
@@ -38,7 +39,9 @@ export function checkStubbedStarts(model: AnyModel): void {
     }
   }
   if (error !== null)
-    throw new MachineFailure(`the machine "${model.name}" does not start with any result of its guards: ${error}.`);
+    throw new MachineFailure(
+      `the machine "${model.name}" does not start with any result of its guards: ${withoutSecretData(error)}.`,
+    );
 }
 
 /** Returns the faults of a machine that does not start with any input. */

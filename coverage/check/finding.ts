@@ -7,6 +7,7 @@ export type FindingKind =
   | "endless-loop"
   | "rejection"
   | "dead-end"
+  | "moved-date"
   | "discarded-action"
   | "unreachable"
   | "no-effect"

@@ -21,7 +21,7 @@ import { observing } from "../invariants/evaluate.ts";
 import type { Move } from "../invariants/moves.ts";
 import { endOf } from "../invariants/rules.ts";
 import { type Arrival, lastOf, type Trail } from "../invariants/trail.ts";
-import { declaredFor, matches } from "../plan/declared.ts";
+import { activeTransitions, declaredFor, matches } from "../plan/declared.ts";
 import type { Graph } from "../plan/explore.ts";
 import { defaultCase, sendable } from "../plan/inputs.ts";
 import { keyOf } from "../values.ts";
@@ -31,7 +31,7 @@ import { ContextReads, fallenThrough, isTextOrNumber, refusedFields } from "./fa
 import { Payloads, type Read, takeWatched } from "./payloads.ts";
 import { canReject } from "./rejections.ts";
 import { replay } from "./replay.ts";
-import { activeTransitions, awaitsChild, isRejection, type Symptom } from "./symptoms.ts";
+import { awaitsChild, isRejection, type Symptom } from "./symptoms.ts";
 import type { Fault } from "./finding.ts";
 import { usedActions } from "./mistakes/parts.ts";
 import { fieldsNamedBy, mayMend, onlyThrows } from "./placeholders.ts";

@@ -3,10 +3,10 @@ import { activePaths, type Chart, leafPaths, type TransitionInfo } from "../char
 import type { Move } from "../invariants/moves.ts";
 import { endOf, failureIn, isCrash, isLoop, type Rule } from "../invariants/rules.ts";
 import type { Arrival } from "../invariants/trail.ts";
-import { declaredFor } from "../plan/declared.ts";
+import { activeTransitions, declaredFor } from "../plan/declared.ts";
 import { liveChildren, messageOf, outcomeEvent, type Step, type World } from "../world.ts";
 import type { Fault } from "./finding.ts";
-import { withoutSecrets } from "../secrets.ts";
+import { withoutSecretData } from "../secrets.ts";
 
 export interface Symptom extends Omit<Fault, "test"> {
   /** The world in which the fault shows. */
@@ -26,7 +26,7 @@ export function isRejection({ input, step }: Arrival): boolean {
 export function reasonOf({ thrown }: Step): string {
   const text = messageOf(thrown).replace(/^Unable to evaluate guard.*\n/, "");
   // The cut must not leave the first line of a secret behind.
-  return (text.includes("\n") ? withoutSecrets(text) : text).trim().replace(/\n.*/s, "");
+  return withoutSecretData(text).trim().replace(/\n.*/s, "");
 }
 
 export function failedStep(chart: Chart, arrival: Arrival): Symptom | undefined {
@@ -75,7 +75,7 @@ function typeOf({ before, input }: Arrival): string {
   return before?.timers.toSorted((a, b) => a.dueMs - b.dueMs)[0]?.event.type ?? "";
 }
 
-function causeOf({ actors }: Chart, { input }: Arrival): string {
+export function causeOf({ actors }: Chart, { input }: Arrival): string {
   if (input === undefined) return "the start";
   if (input.kind === "settle") return `the step after ${actors.get(input.child) ?? "a spawned actor"}`;
   return input.kind === "send" ? `the event ${input.type}` : "the step of a timer";
@@ -101,11 +101,6 @@ export function brokenRule(rule: Rule, { before, step }: Arrival): Symptom | und
   if (before === undefined && step.error !== null) return undefined;
   const failure = failureIn(rule, before ?? null, step);
   return failure && violationOf(rule, failure.message, failure.world);
-}
-
-export function activeTransitions(chart: Chart, { snapshot }: World): TransitionInfo[] {
-  const active = new Set(["", ...activePaths(snapshot.value)]);
-  return snapshot.status === "active" ? chart.transitions.filter(({ source }) => active.has(source)) : [];
 }
 
 /** Whether a transition waits for a child that is still running. */

@@ -2,6 +2,7 @@
 import { writtenTests } from "./emit.ts";
 import type { Expectation, SearchedPlan, PlanStep } from "../plan/plan.ts";
 import { describeEffect } from "../run/test-chart.ts";
+import { Secrets } from "../secrets.ts";
 import { literal } from "../values.ts";
 
 export interface PlayedTest {
@@ -26,13 +27,16 @@ export interface PlayedStep {
 
 export function playedTests(plan: SearchedPlan): PlayedTest[] {
   const { actors } = plan.graph.chart;
+  // The tests of violated rules have the real values.
+  const secrets = Secrets.inData();
+  const code = (value: unknown): string => secrets.masked(literal(secrets.masked(value)));
   const seen = ({ states, effects, changes }: Expectation): Pick<PlayedStep, "states" | "does" | "now"> => ({
     states,
     does: effects.map((effect) => {
       const described = describeEffect(effect, actors);
-      return Array.isArray(described) ? `${String(described[0])} ${literal(described[1])}` : String(described);
+      return Array.isArray(described) ? `${String(described[0])} ${code(described[1])}` : String(described);
     }),
-    now: Object.fromEntries(Object.entries(changes).map(([name, value]) => [name, literal(value)])),
+    now: Object.fromEntries(Object.entries(changes).map(([name, value]) => [name, code(value)])),
   });
   return writtenTests(plan).map(({ title, first, steps }) => {
     const played: PlayedStep[] = [{ called: "start", event: "", taken: [], ...seen(first) }];

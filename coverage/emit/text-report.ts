@@ -48,6 +48,13 @@ export function toText(found: Report): string {
   return `${lines.map(withNames(found.names)).map(printable).join("\n")}\n`;
 }
 
+/** Formats only what has changed since a test file was written, and the rules that the chart violates. */
+export function toDifferences(found: Report, prefix: string): string {
+  const isViolated = (found.invariants?.violations.length ?? 0) > 0;
+  const lines = [...differenceLines(found), ...(isViolated ? invariantLines(found.invariants) : [])];
+  return lines.length === 0 ? "" : `${prefix}${lines.map(withNames(found.names)).map(printable).join("\n")}\n`;
+}
+
 /**
  * Escapes control characters, so that a name cannot move the terminal's cursor, forge a line or command a CI runner.
  */

@@ -29,7 +29,7 @@ import {
   type Uses,
 } from "./recording-proxy.ts";
 import type { FieldWrite } from "./relevant-context.ts";
-import { declaredAt, declaredTypes, numericNames, type Declared } from "./declared-types.ts";
+import { declaredAt, declaredTypes, mayHaveMore, numericNames, type Declared } from "./declared-types.ts";
 import { Defaults } from "./defaults.ts";
 import { Template, valueAt } from "./samples.ts";
 import { nodesAround, type SourceFile } from "./source-file.ts";
@@ -292,7 +292,20 @@ export class UsageAnalysis {
       return declaredAt(this.#declared.get(type), path) ?? stored;
     };
     for (const path of ["", ...uses.keys()]) addDeclared(uses, path, typeAt(path), path === "" ? 0 : 1);
-    const template = new Template(uses, {
+    // A payload that is spread over the context seems to be read wherever the context is.
+    const spread = own.filter(({ place }) => place === "");
+    const isForeign = (path: string): boolean =>
+      spread.some(({ leaf }) => {
+        const declared = declaredAt(this.#declared.get(type), leaf);
+        if (declared === undefined || mayHaveMore(declared) || !(leaf === "" || path.startsWith(`${leaf}.`)))
+          return false;
+        const [field = ""] = path.slice(leaf === "" ? 0 : leaf.length + 1).split(".");
+        return declared.fields?.has(field) === false;
+      });
+    // A key that another payload supplies, as in `errors[event.field]`, gets the name of that field.
+    const named = (path: string): string => path.replaceAll(new RegExp(markerPattern, "g"), "$1");
+    const fields = [...uses].filter(([path]) => !isForeign(path)).map(([path, use]) => [named(path), use] as const);
+    const template = new Template(new Map(fields), {
       key: type,
       defaults: this.defaults,
       likeAt,

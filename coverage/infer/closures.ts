@@ -7,6 +7,31 @@ import { childrenOf, namesAlong, nodesIn, parseFunction, type Syntax } from "./s
 const exchangeName = "$quorate";
 const compiledImport = /^(import_\w+|__vi\w+_\d+__)$/;
 
+/** The id of the script that declares each function that `closureOf` has read. */
+const scriptIds = new WeakMap<object, string | undefined>();
+const scriptUrls = new Map<string | undefined, string>();
+
+function scriptIdOf(run: object): string | undefined {
+  if (!scriptIds.has(run)) closureOf(run, new Set());
+  return scriptIds.get(run);
+}
+
+/** Whether a package or Node.js declares `helper`, in another file than that of its `caller`. */
+export function isOfLibrary(helper: object, caller: object): boolean {
+  const id = scriptIdOf(helper);
+  if (id === scriptIdOf(caller)) return false;
+  if (!scriptUrls.has(id)) {
+    // Enabling the debugger lists all scripts, which takes about 50 ms.
+    const session = new Session();
+    session.connect();
+    session.on("Debugger.scriptParsed", ({ params }) => scriptUrls.set(params.scriptId, params.url));
+    session.post("Debugger.enable");
+    session.disconnect();
+    if (!scriptUrls.has(id)) scriptUrls.set(id, "");
+  }
+  return /^node:|[\\/]node_modules[\\/]/.test(scriptUrls.get(id) ?? "");
+}
+
 /** Reads the variables with the given names from a function's closure. An in-thread inspector session replies synchronously. */
 export function closureOf(original: unknown, names: ReadonlySet<string>): Map<string, unknown> {
   const exchange = {
@@ -24,6 +49,8 @@ export function closureOf(original: unknown, names: ReadonlySet<string>): Map<st
       { objectId: evaluated?.result.objectId ?? "", ownProperties: true },
       (__, found) => {
         const objectId = found?.internalProperties?.find(({ name }) => name === "[[Scopes]]")?.value?.objectId ?? "";
+        const place = found?.internalProperties?.find(({ name }) => name === "[[FunctionLocation]]")?.value;
+        scriptIds.set(Object(original) as object, (place?.value as { scriptId?: string } | undefined)?.scriptId);
         const functionDeclaration = `function () { ${exchangeName}.scopes = [].slice.call(this); }`;
         session.post("Runtime.callFunctionOn", { objectId, functionDeclaration });
       },

@@ -13,6 +13,8 @@ export interface Declared {
   readonly fields?: ReadonlyMap<string, Field>;
   /** The type of each entry of a table: a `Record`, a mapped type or an index signature. */
   readonly entry?: Field | undefined;
+  /** Whether an object may have more than its `fields`, because a part of its type is unknown. */
+  readonly isOpen?: boolean;
 }
 
 export interface Field {
@@ -64,7 +66,11 @@ function merged(members: readonly Declared[]): Declared | undefined {
     isOptional: first.fields?.get(name)?.isOptional ?? true,
     type: () => merged(alike.flatMap(({ fields }) => fields?.get(name)?.type() ?? [])),
   });
-  return { ...first, fields: new Map([...names].map((name) => [name, fieldOf(name)])) };
+  return {
+    ...first,
+    isOpen: alike.some(mayHaveMore),
+    fields: new Map([...names].map((name) => [name, fieldOf(name)])),
+  };
 }
 
 /** Finds the declaration of a type, through imports and re-exports. */
@@ -157,7 +163,7 @@ function mapped(node: TypeNode, file: SourceFile, depth: number): Declared {
 function literalOf(members: readonly TypeNode[], file: SourceFile, depth: number): Declared {
   const fields = fieldsOf(members, file);
   const index = members.find(({ type }) => type === "TSIndexSignature");
-  if (index === undefined || fields.length > 0) return objectOf(fields);
+  if (index === undefined || fields.length > 0) return { ...objectOf(fields), isOpen: fields.length < members.length };
   const [key] = many(index, "parameters");
   return tableOf(keysOf(one(key, "typeAnnotation"), file, depth), one(index, "typeAnnotation"), file);
 }
@@ -177,15 +183,20 @@ function fieldsOf(members: readonly TypeNode[], file: SourceFile): [string, Fiel
     ]);
 }
 
+export const mayHaveMore = ({ fields, entry, isOpen }: Declared): boolean =>
+  isOpen === true || entry !== undefined || (fields?.size ?? 0) === 0;
+
 /** Combines each member of the first union with each member of the next. A primitive with a brand remains the primitive. */
 function intersection(parts: readonly (readonly Declared[])[]): Declared[] {
   const both = (a: Declared, b: Declared): Declared =>
-    a.kind === "object" ? objectOf([...(a.fields ?? []), ...(b.fields ?? [])]) : a;
+    a.kind === "object"
+      ? { ...objectOf([...(a.fields ?? []), ...(b.fields ?? [])]), isOpen: [a, b].some(mayHaveMore) }
+      : a;
+  const isPartial = parts.some(({ length }) => length === 0);
   const [first = [], ...others] = parts.filter(({ length }) => length > 0);
-  return others.reduce<Declared[]>(
-    (all, part) => all.flatMap((a) => part.map((b) => both(a, b))).slice(0, 200),
-    [...first],
-  );
+  return others
+    .reduce<Declared[]>((all, part) => all.flatMap((a) => part.map((b) => both(a, b))).slice(0, 200), [...first])
+    .map((one) => (isPartial ? { ...one, isOpen: true } : one));
 }
 
 function referenced(node: TypeNode, file: SourceFile, depth: number): Declared[] {
@@ -227,7 +238,10 @@ export function declaredAt(type: Declared | undefined, path: string): Declared |
  */
 export function declaredTypes(file: SourceFile): Map<string, Declared> {
   const types = new Map<string, Declared>();
-  const add = (key: string, type: Declared | undefined): void => void (type && !types.has(key) && types.set(key, type));
+  const add = (key: string, type: Declared | undefined): void => {
+    const first = types.get(key);
+    if (type !== undefined) types.set(key, first === undefined ? type : { ...first, isOpen: true });
+  };
   for (const node of nodesOfFile(file)) {
     if (node.type !== "Property" && node.type !== "VariableDeclarator") continue;
     const [name, value] = node.type === "Property" ? [nameOf(node.key), node.value] : [nameOf(node.id), node.init];

@@ -35,7 +35,7 @@ export interface Hooks {
 
 export interface Instrumented {
   readonly run: AnyFunction;
-  /** The operands of `&&` and `||`. */
+  /** The operands of `&&` and `||`, and the tests of `if`, `?:` and `case`. */
   readonly arms: readonly string[];
   /** The conditions that choose between two results. Those that only check the event's type or assert something are left out. */
   readonly branches: readonly string[];
@@ -121,6 +121,7 @@ class Rewriter {
     const inner = bare(node);
     const site = this.#text(node);
     const code = this.#value(node.type === "ParenthesizedExpression" && isComparison(inner) ? inner : node);
+    if (role === "arm" && !this.#isAsserting && !isLogical(inner)) this.arms.add(site);
     const made = this.#hook("test", site, code, `"${role}"`, isComparison(inner));
     // TypeScript needs `event.type === "GO"` to narrow the event, and most such checks have only one result.
     if (inner.type === "BinaryExpression" && isEventType(inner.left)) this.sites.delete(site);
@@ -158,7 +159,7 @@ class Rewriter {
       const label = this.#hook("label", site, this.code(one.test));
       if (isEventType(node.discriminant)) this.sites.delete(site);
       // The last case of an exhaustive `switch` never fails.
-      else if (one !== node.cases.at(-1)) this.branches.add(site);
+      else if (one !== node.cases.at(-1)) for (const list of [this.branches, this.arms]) list.add(site);
       return this.#copy(one, one.test, label);
     });
     return `switch (${hooksName}.subject = (${this.code(node.discriminant)})) {\n${cases.join("\n")}\n}`;

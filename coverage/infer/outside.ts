@@ -11,6 +11,7 @@ import { type Reference, referencesOf } from "./closures.ts";
 import { identifiersIn, namesIn, partsOfGuard, syntaxOfMachine } from "./functions.ts";
 import { nameOf, namesAlong, nodesIn, ownNodesOf, parseFunction, type Syntax } from "./syntax.ts";
 import { isBuiltInGuard } from "#common/xstate-internals";
+import { isClock } from "#common/time-marks";
 import { hasText } from "../values.ts";
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(" "));
@@ -79,7 +80,7 @@ export function outsideTest(
   /** @param isMethod whether the function belongs to an object, whose state it can keep in `this` or in its closure */
   const reads = (run: unknown, isMethod: boolean, seen: Set<unknown>, depth: number): boolean => {
     const tree = parseFunction(run)?.tree;
-    if (tree === undefined || depth > maxDepth || seen.has(run)) return false;
+    if (tree === undefined || depth > maxDepth || seen.has(run) || isClock(run)) return false;
     seen.add(run);
     const names = identifiersIn(nodesIn(tree));
     if (names.some((name) => name === "getSnapshot" || fields.has(name))) return true;

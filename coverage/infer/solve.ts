@@ -21,6 +21,9 @@ export function replacements(
   const exact: unknown[] = [];
   const derived: unknown[] = [];
   if (operator === "truthy" && isEqual(value, operands[0])) exact.push(...opposites(value));
+  // The code tests a length, as in `!title.trim().length`.
+  if (operator === "truthy" && (typeof value === "string" || Array.isArray(value)) && value.length === operands[0])
+    derived.push(typeof value === "string" ? "" : 0);
   if (operator === "??" && isEqual(value, operands[0])) exact.push(undefined);
   for (const [at, own] of operands.entries()) {
     for (const other of operands.toSpliced(at, 1)) {
@@ -53,6 +56,16 @@ function opposites(value: unknown): unknown[] {
   return value ? [undefined, null, false] : ["text", true];
 }
 
+/** Joins two texts so that each of their words stays whole. */
+const joined = (a: string, b: string): string => (/[\p{L}\d]$/u.test(a) && /^[\p{L}\d]/u.test(b) ? `${a}-${b}` : a + b);
+
+/** Lists texts that contain `part`, for a call such as `includes`. A word comes alone, or beside one other text. */
+function withPart(text: string, part: string): string[] {
+  if (text.includes(part)) return [part];
+  if (!/\p{L}{2}/u.test(part)) return [joined(joined(text, part), text), joined(part, text), joined(text, part), part];
+  return text.includes("-") ? [part] : [part, joined(part, text), joined(text, part)];
+}
+
 /** Lists the values that `own` could take to match `other`, or to miss it narrowly. */
 function nearValues(own: unknown, other: unknown, operator: string): unknown[] {
   // A value that is clamped to 1 is often a share, and only a fraction lies between its bounds.
@@ -62,9 +75,7 @@ function nearValues(own: unknown, other: unknown, operator: string): unknown[] {
   if (typeof other === "string") {
     const text = typeof own === "string" ? own : "text";
     if (operator === "in") return [{ ...(isPlain(own) ? own : {}), [other]: true }];
-    return operator === "call"
-      ? [text + other + text, other + text, text + other, other, "other"]
-      : [other, `${other}x`];
+    return operator === "call" ? [...withPart(text, other), "other"] : [other, joined(other, "x")];
   }
   if (other instanceof RegExp) {
     const pattern = new RegExp(other.source, other.flags.replaceAll(/[gy]/g, ""));

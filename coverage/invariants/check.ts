@@ -3,6 +3,7 @@ import { definedFields } from "#common/options";
 import type { Fault } from "../check/finding.ts";
 import { checkGoal } from "../check/goals.ts";
 import { Judge } from "../check/judge.ts";
+import { movedDate } from "../check/moved-dates.ts";
 import { unknownStates } from "../check/state-names.ts";
 import { brokenRule, deadEnd, failedStep, isRejection, keyOfRule, reasonOf } from "../check/symptoms.ts";
 import { Witnesses } from "../check/witnesses.ts";
@@ -13,6 +14,7 @@ import { defaultLimits, Graph } from "../plan/explore.ts";
 import { defaultCase, pauseAt } from "../plan/inputs.ts";
 import { configurationOf } from "../plan/items.ts";
 import type { InvariantCheck, KeptTest } from "../plan/plan.ts";
+import { withoutSecretData } from "../secrets.ts";
 import { Frontier, type Visit } from "./frontier.ts";
 import { type Move, Moves, type Start } from "./moves.ts";
 import { endOf, isCrash, listRules, type Rule } from "./rules.ts";
@@ -63,6 +65,13 @@ export function searchFaults(model: AnyModel, options: CheckOptions = {}): Searc
   return new Checker(model, options).run();
 }
 
+/** A step of the routes. Those that begin with the same steps share them. */
+interface Followed {
+  readonly visit: Visit;
+  readonly hasFailed: boolean;
+  readonly next: Map<string, Followed>;
+}
+
 class Checker {
   readonly model: AnyModel;
   readonly moves: Moves;
@@ -77,6 +86,8 @@ class Checker {
   readonly #graph: Graph;
   readonly #isInferred: boolean;
   readonly #rules: readonly Rule[];
+  /** The starts of the routes that were followed, by their names. */
+  readonly #followed = new Map<string, Followed>();
   readonly #taken = new Set<string>();
   readonly #visited = new Set<string>();
   /** The ids of the transitions whose guard has passed. */
@@ -203,19 +214,27 @@ class Checker {
     if (start === undefined || this.#mustWait(start.name)) return;
     const { name, step } = start;
     const isVaried = name !== "" && name !== defaultCase;
-    let visit: Visit = { world: step.world, parent: null, label: name, isStubbed: this.#hasStub(name), isVaried };
-    this.#examine(visit, { step });
-    if (step.error !== null) return;
-    this.frontier.add(visit);
+    const first: Visit = { world: step.world, parent: null, label: name, isStubbed: this.#hasStub(name), isVaried };
+    let at = this.#followed.get(name);
+    if (at === undefined) this.#followed.set(name, (at = this.#arriveFirst(first, { step })));
     for (const label of labels) {
-      const input = this.#mustWait(label) ? undefined : this.#graph.inputs.named(visit.world, label);
-      const move = input && this.moves.take(visit.world, input);
-      if (move === undefined) return;
-      visit = visitAfter(visit, move);
-      this.#examine(visit, move);
-      if (move.step.error !== null) return;
-      this.frontier.add(visit);
+      if (at.hasFailed || this.#mustWait(label)) return;
+      let next: Followed | undefined = at.next.get(label);
+      if (next === undefined) {
+        const input = this.#graph.inputs.named(at.visit.world, label);
+        const move = input && this.moves.take(at.visit.world, input);
+        if (move === undefined) return;
+        at.next.set(label, (next = this.#arriveFirst(visitAfter(at.visit, move), move)));
+      }
+      at = next;
     }
+  }
+
+  #arriveFirst(visit: Visit, arrival: Arrival): Followed {
+    const hasFailed = arrival.step.error !== null;
+    this.#examine(visit, arrival);
+    if (!hasFailed) this.frontier.add(visit);
+    return { visit, hasFailed, next: new Map() };
   }
 
   /** @param share the share of the budget of size */
@@ -294,9 +313,11 @@ class Checker {
     this.#idle.observe(arrival);
     this.#neverTaken.observe(arrival);
     if (error !== null && !isRejection(arrival))
-      this.#firstFailure ??= `${visit.label || "the start"} (${reasonOf(arrival.step)})`;
+      this.#firstFailure ??= `${withoutSecretData(visit.label) || "the start"} (${reasonOf(arrival.step)})`;
     const failed = failedStep(chart, arrival);
     if (failed !== undefined) this.witnesses.offer(visit, failed, (other) => failedStep(chart, other));
+    const moved = movedDate(chart, arrival);
+    if (moved !== undefined) this.witnesses.offer(visit, moved, (other) => movedDate(chart, other));
     for (const rule of this.#rules) {
       const broken = this.witnesses.isConfirmed(keyOfRule(rule)) ? undefined : brokenRule(rule, arrival);
       if (broken !== undefined) this.witnesses.offer(visit, broken, (other) => brokenRule(rule, other));

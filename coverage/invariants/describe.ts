@@ -21,7 +21,7 @@ export interface InvariantReport extends Omit<InvariantCheck, "violations"> {
 
 /** The second mask covers what only `literal` turns into text: keys, errors, URLs and the fields of instances. */
 function code(value: unknown): string {
-  const secrets = new Secrets();
+  const secrets = Secrets.inData();
   return secrets.masked(literal(secrets.masked(value))).replaceAll(/,?\n *(?=[\]}])|\n */g, " ");
 }
 

@@ -12,6 +12,7 @@ import { configurationOf, itemsOf } from "./items.ts";
 import type { AnyModel, Limits } from "../model.ts";
 import { project } from "../infer/relevant-context.ts";
 import { Tracer } from "../infer/tracer.ts";
+import { withoutSecretData } from "../secrets.ts";
 import { keyOf } from "../values.ts";
 import { liveChildren, messageOf, Stepper, type Step, type World } from "../world.ts";
 
@@ -69,14 +70,18 @@ export class Graph {
   readonly cuts: string[] = [];
   /** Messages about context values, such as functions, that are compared by name only. */
   readonly notices = new Set<string>();
+  /** Whether the search has another start than the machine, or may not take every input. */
+  readonly isNarrowed: boolean;
   readonly #limits: Defined<Omit<Limits, "number">>;
   readonly #steps = new WeakMap<World, Map<string, ReturnType<Graph["take"]>>>();
+  #isExpanding = false;
   readonly #perConfiguration = new Map<string, number>();
 
   /** @throws MachineFailure when the machine cannot start with any input. */
   constructor(model: AnyModel, cover: readonly Criterion[] = usualCriteria, canDo?: (input: Input) => boolean) {
     this.model = model;
     this.cover = cover;
+    this.isNarrowed = canDo !== undefined || "givenState" in model;
     this.chart = readChart(model.machine);
     this.inputs = new Inputs(this.chart, model, canDo);
     this.stepper = new Stepper(this.chart, model);
@@ -186,8 +191,13 @@ export class Graph {
 
   edgesOf(node: GraphNode): readonly GraphEdge[] {
     // A sample depends on what ran before it, so the nodes that planning expands later are not sampled.
-    node.edges ??= this.#checking("never", () => this.#expand(node));
-    return node.edges;
+    if (node.edges !== undefined) return node.edges;
+    this.#isExpanding = true;
+    try {
+      return (node.edges = this.#checking("never", () => this.#expand(node)));
+    } finally {
+      this.#isExpanding = false;
+    }
   }
 
   keyOf(world: World): string {
@@ -228,8 +238,8 @@ export class Graph {
 
   /** Applies an input to a world. If the step throws, the method records the failure and returns undefined. */
   take(world: World, input: Input): { readonly step: Step; readonly event: object | null } | undefined {
-    if (this.tracer?.checks !== "always") return this.#take(world, input);
-    // A fully traced step is costly, and planning replays the same prefixes many times.
+    if (this.#isExpanding) return this.#take(world, input);
+    // Planning replays the same prefixes many times.
     const known = this.#steps.get(world) ?? new Map<string, ReturnType<Graph["take"]>>();
     this.#steps.set(world, known);
     if (!known.has(input.label)) known.set(input.label, this.#take(world, input));
@@ -269,7 +279,8 @@ export class Graph {
   #fail(configuration: string, input: string, message: string): void {
     const key = `${input} ${message}`;
     const known = this.failures.get(key);
-    if (known === undefined) this.failures.set(key, { configuration, input, message, times: 1 });
+    if (known === undefined)
+      this.failures.set(key, { configuration, input, message: withoutSecretData(message), times: 1 });
     else known.times += 1;
   }
 }

@@ -41,6 +41,8 @@ export class Inputs {
   /** The model's stubbed guards, each with the transitions that use it. */
   readonly #outside: readonly { readonly name: string; readonly rows: readonly TransitionInfo[] }[];
   readonly sends: readonly Extract<Input, { kind: "send" }>[];
+  readonly #stubNames: readonly string[];
+  readonly #sendsByLabel: ReadonlyMap<string, Extract<Input, { kind: "send" }>>;
   /** The label of an advance to the next timer. It must differ from the labels of the events. */
   readonly #advanceLabel: string;
 
@@ -52,6 +54,7 @@ export class Inputs {
       rows: chart.transitions.filter((transition) => usesGuard(transition, name) || mayCheck(chart, transition, name)),
     }));
     this.#chart = chart;
+    this.#stubNames = [...chart.stubNames, ...(model.outsideGuards ?? [])];
     const routes = routeCases(chart);
     const cases: Payloads = { ...(Object.keys(routes).length > 0 && { [routeEvent]: routes }), ...model.events };
     this.#payloads = cases;
@@ -66,6 +69,7 @@ export class Inputs {
         payloadCase,
       })),
     );
+    this.#sendsByLabel = new Map(this.sends.toReversed().map((input) => [input.label, input]));
     this.#advanceLabel = types.has("advance") ? "advance time" : "advance";
   }
 
@@ -142,6 +146,8 @@ export class Inputs {
 
   /** Finds an input by its label. The label of an actor outcome may use the actor's display name in place of its id. */
   named(world: World, label: string): Input | undefined {
+    const send = this.#sendsByLabel.get(label);
+    if (send !== undefined && (this.#canDo?.(send) ?? true)) return send;
     const inputs = this.plainAt(world).filter((input) => this.#canDo?.(input) ?? true);
     const exact = inputs.find((input) => input.label === label);
     if (exact !== undefined) return exact;
@@ -162,7 +168,7 @@ export class Inputs {
 
   /** Splits a label. A guard of the model counts even if the chart has lost it, so that the event is sent and the test notices. */
   stubsOf(label: string): ReturnType<typeof parseStubs> {
-    return parseStubs(label, [...this.#chart.stubNames, ...(this.#model.outsideGuards ?? [])]);
+    return parseStubs(label, this.#stubNames);
   }
 
   #nameOf(id: string): string {
@@ -184,7 +190,7 @@ export class Inputs {
 
   /** Rebuilds the event of a planned step if its payload is a function, because context values such as ids can differ between runs. */
   eventAgain(world: World, label: string, event: AnyEvent): AnyEvent {
-    const input = this.sends.find((one) => one.label === this.stubsOf(label).base);
+    const input = this.#sendsByLabel.get(this.stubsOf(label).base);
     const payload = this.#payloads[event.type]?.[input?.payloadCase ?? plainCase];
     return input === undefined || typeof payload !== "function" ? event : (this.eventOf(world, input) ?? event);
   }

@@ -22,8 +22,10 @@ export const item = {
   pair: (first: string, second: string) => `pair ${first} > ${second}`,
 };
 
+const byFirstWord = new Map(criteria.flatMap((name) => [name, name.slice(0, -1)].map((word) => [word, name] as const)));
+
 export function criterionOf(id: string): Criterion {
-  return criteria.find((name) => id.startsWith(`${name} `) || id.startsWith(`${name.slice(0, -1)} `)) ?? "states";
+  return byFirstWord.get(id.slice(0, id.indexOf(" "))) ?? "states";
 }
 
 /** Returns the paths of the active leaf states, joined by ` + `. */

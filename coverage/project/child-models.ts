@@ -2,7 +2,8 @@
 import type { AnyStateMachine } from "xstate";
 import { definitionsOf, nameTransition, nodesBelow } from "../chart.ts";
 import { childMachines } from "../children.ts";
-import { defineModel, isMachine } from "../model.ts";
+import { defineModel } from "../define-model.ts";
+import { isMachine } from "../model.ts";
 import type { SearchedPlan } from "../plan/plan.ts";
 import type { LoadedModel } from "./load.ts";
 

@@ -9,7 +9,8 @@ import { nodesBelow } from "../chart.ts";
 import { placeOfPath, type Runner, type Source } from "../emit/imports.ts";
 import { seeded } from "../freeze.ts";
 import { guessArguments, machinesMade, madeIn } from "../infer/machine-factories.ts";
-import { defineModel, hasOnlyRules, hasRules, isLostModel, isMachine, isModel, type Model } from "../model.ts";
+import { defineModel } from "../define-model.ts";
+import { hasOnlyRules, hasRules, isLostModel, isMachine, isModel, type Model } from "../model.ts";
 import { literal } from "../values.ts";
 import { messageOf } from "../world.ts";
 import { QuorateError } from "#common/errors";
@@ -19,7 +20,8 @@ import { importModule, importWatched, isInvalidChart } from "./loader/modules.ts
 import { checkXStateOf } from "./xstate-version.ts";
 import { watchBlocked, whileLoading } from "../side-effects/block.ts";
 import { BlockedCalls } from "./blocked-calls.ts";
-import { noteNames } from "../secrets.ts";
+import { watchEnvironment } from "../environment.ts";
+import { noteNames, withoutSecretData } from "../secrets.ts";
 import { namesInSource } from "./public-names.ts";
 import { unsetVariables } from "./unset-variables.ts";
 
@@ -127,6 +129,7 @@ export function hasOwnModel({ from, model }: LoadedModel): boolean {
 }
 
 async function loadWith(target: string, given: LoadOptions, select: typeof pickAll): Promise<LoadedModel[]> {
+  watchEnvironment();
   const blocked = new BlockedCalls();
   const found = await watchBlocked(blocked.add, () =>
     whileLoading(() => loadFile(target, given, select), blocked.noteInert),
@@ -195,8 +198,9 @@ async function loadFile(
   noteNames(target, () => {
     const models = found.map(({ model }) => model);
     const titles = found.flatMap(({ title = "" }) => (path.includes(title) ? title : []));
-    const names = namesInSource([...options.files], models);
-    return [...names, ...names.filter((name) => !name.endsWith(sep)).map(safeFileName), ...titles];
+    const { written, computed } = namesInSource([...options.files], models);
+    const fileNames = written.filter((name) => !name.endsWith(sep)).map(safeFileName);
+    return { written: [...written, ...fileNames, ...titles], computed };
   });
   const needsSeed = seededFiles.has(path) || [...options.files].some((one) => seededFiles.has(basename(one)));
   const needs = { ...(needsBrowser ? { needsBrowser } : {}), ...(needsSeed ? { needsSeed } : {}) };
@@ -502,7 +506,13 @@ const loadAdvice =
 /** Whether an error of a load needs a correction, wherever the code runs. */
 function isMistake(error: unknown): boolean {
   const { name, code, loc } = (error ?? {}) as Partial<NodeJS.ErrnoException> & { readonly loc?: unknown };
-  return name === "SyntaxError" || code === "MODULE_NOT_FOUND" || loc !== undefined || isInvalidChart(error);
+  return (
+    name === "SyntaxError" ||
+    code === "MODULE_NOT_FOUND" ||
+    code === "INVALID_ARGUMENT" ||
+    loc !== undefined ||
+    isInvalidChart(error)
+  );
 }
 
 /** Node.js runs plain JavaScript if it can. Everything else goes through the loader. */
@@ -523,7 +533,7 @@ async function importFile(path: string, file: string, options: LoadOptions, atte
     const load = /\bcreateMachine\b/.test(readFileSync(path, "utf8")) ? importWatched : importModule;
     return await load(path, { conditions, files, mode, replaced: attempt.replaced });
   } catch (error) {
-    const message = stripVTControlCharacters(messageOf(error))
+    const message = stripVTControlCharacters(withoutSecretData(messageOf(error)))
       .replace(/\nRequire stack:.*/s, "")
       .trim();
     const place = locateError(error, [...files], cwd);

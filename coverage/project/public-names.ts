@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { basename, dirname, relative, resolve, sep } from "node:path";
 import { attempt, isPlain } from "../infer/recording-proxy.ts";
 import { isMachine, type Model } from "../model.ts";
+import type { Names } from "../secrets.ts";
 
 const stringsAndComments = /(["'])(?:\\.|(?!\1)[^\\\n])*\1|`(?:\\[^]|[^\\`])*`|\/\/.*|\/\*[^]*?\*\//g;
 const identifiers = /[\p{ID_Start}_$][\p{ID_Continue}$]*/gu;
@@ -16,15 +17,21 @@ export function namesOfPath(path: string): string[] {
   return [path, absolute, relative(".", path), basename(path), ...folders.map((folder) => folder + sep)];
 }
 
-/** Returns the files' paths and identifiers, and the models' names that stand in them. A computed name may be a secret. */
-export function namesInSource(files: readonly string[], models: readonly Model[]): string[] {
+/** The files' paths and identifiers are written, and so are the models' names that stand in them. */
+export function namesInSource(files: readonly string[], models: readonly Model[]): Required<Names> {
   const texts = files.map((file) => attempt(() => readFileSync(file, "utf8")) ?? "");
   const declared = models.flatMap((model) => [model.name, ...(attempt(() => namesIn(model, false, new Set())) ?? [])]);
-  return [
+  const isWritten = (name: string): boolean => [...files, ...texts].some((text) => text.includes(name));
+  const names = [...new Set(declared)];
+  const written = [
     ...files.flatMap(namesOfPath),
     ...texts.flatMap((text) => text.replaceAll(stringsAndComments, " ").match(identifiers) ?? []),
-    ...declared.filter((name) => [...files, ...texts].some((text) => text.includes(name))),
+    ...names.filter(isWritten),
   ];
+  return {
+    written: [...new Set(written)],
+    computed: names.filter((name) => !isWritten(name)),
+  };
 }
 
 /** Every key is a name. A string is one only in the structure of a chart, such as an id, a tag or an action's type. */

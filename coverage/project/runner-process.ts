@@ -1,5 +1,6 @@
 /** Runs a test runner for a limited time, and leaves none of its workers behind. */
 import { spawn, spawnSync } from "node:child_process";
+import { allVariables } from "../environment.ts";
 
 export interface Ended {
   readonly code: number | null;
@@ -27,7 +28,7 @@ export function execute(args: readonly string[], cwd: string, seconds: number): 
   return new Promise((done) => {
     // A run inside of another vitest must not think that it is that one.
     const env = Object.fromEntries(
-      Object.entries(process.env).filter(([name]) => !/^(VITEST|JEST_WORKER|NODE_TEST|NODE_V8)/.test(name)),
+      allVariables().filter(([name]) => !/^(VITEST|JEST_WORKER|NODE_TEST|NODE_V8)/.test(name)),
     );
     const child = spawn(process.execPath, args, {
       cwd,

@@ -1,8 +1,20 @@
-/** Keeps the secrets of the environment out of the expectations of written tests. */
+/** Keeps the secrets of the environment out of written tests. */
+import { QuorateError } from "#common/errors";
 import { withExpectedValues } from "../plan/expected-values.ts";
 import type { SearchedPlan } from "../plan/plan.ts";
-import type { Secrets } from "../secrets.ts";
-import { anything, isRecord } from "../values.ts";
+import { Secrets } from "../secrets.ts";
+import { anything, isRecord, quoted } from "../values.ts";
+
+/** @throws QuorateError CONFIG if a test file has a name with a secret, for which no wildcard can stand */
+export function checkNamesIn(text: string, source: string): void {
+  const secrets = Secrets.inData(source);
+  const name = secrets.names().find((one) => text.includes(quoted(one).slice(1, -1)));
+  if (name !== undefined)
+    throw new QuorateError(
+      "CONFIG",
+      `the name ${quoted(secrets.masked(name))} in the chart has the value of an environment variable, which its tests would contain: give it a fixed name`,
+    );
+}
 
 export function withoutSecretValues(plan: SearchedPlan, secrets: Secrets): { plan: SearchedPlan; notices: string[] } {
   const notices = new Set<string>();

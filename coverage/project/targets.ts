@@ -1,7 +1,8 @@
 /** Finds the machines in the files and folders of a command line. */
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync } from "node:fs";
 import { toCodedError, UsageError } from "#common/coded-error";
+import { isFolder, machineFiles } from "./machine-files.ts";
+import { countCalls } from "./globs.ts";
 import { hasOwnModel, type LoadedModel, loadModel, loadModels, type LoadOptions } from "./load.ts";
 
 export interface Target extends LoadedModel {
@@ -11,23 +12,10 @@ export interface Target extends LoadedModel {
   readonly reload: () => Promise<LoadedModel | undefined>;
 }
 
-const skippedFolder = /^(\..*|node_modules|dist|build|out|__tests__|__mocks__)$/;
-export const sourceFile = /(?<!\.(test|spec|stories|config|d))\.([cm]?[jt]s|[jt]sx)$/;
-
-export function isFolder(path: string): boolean {
-  return existsSync(path) && statSync(path).isDirectory();
-}
-
-/** Lists the source files below a folder that create a machine or a model. Other files are never loaded. */
-export function machineFiles(folder: string): string[] {
-  return readdirSync(folder, { withFileTypes: true })
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .flatMap((entry) => {
-      const path = join(folder, entry.name);
-      if (entry.isDirectory()) return skippedFolder.test(entry.name) ? [] : machineFiles(path);
-      const isSource = entry.isFile() && sourceFile.test(entry.name);
-      return isSource && /\b(createMachine|defineModel)\s*[(<]/.test(readFileSync(path, "utf8")) ? [path] : [];
-    });
+/** Returns an error for a file whose model was not loaded, although it defines one. */
+export function unexportedModel(file: string, loaded: readonly LoadedModel[]): string[] {
+  const isLost = existsSync(file) && countCalls(file, "defineModel") > 0 && !loaded.some(hasOwnModel);
+  return isLost ? [`${file} does not export its model, so its rules are not checked`] : [];
 }
 
 async function load(name: string, options: LoadOptions, isAlone: boolean): Promise<Target[]> {
@@ -50,14 +38,19 @@ export async function findTargets(
   warn: (message: string) => void,
 ): Promise<{ readonly targets: Target[]; readonly faults: string[] }> {
   const [first = ""] = names;
-  if (names.length === 1 && !isFolder(first)) return { targets: await load(first, options, true), faults: [] };
+  if (names.length === 1 && !isFolder(first)) {
+    const targets = await load(first, options, true);
+    return { targets, faults: unexportedModel(first, targets) };
+  }
   const all: Target[] = [];
   const faults: string[] = [];
   for (const name of new Set(names)) {
     const before = all.length + faults.length;
     for (const file of isFolder(name) ? machineFiles(name) : [name]) {
       try {
-        all.push(...(await load(file, options, false)));
+        const loaded = await load(file, options, false);
+        all.push(...loaded);
+        faults.push(...unexportedModel(file, loaded));
       } catch (error) {
         if (!(error instanceof UsageError)) faults.push(toCodedError(error).message);
         else if (file === name) throw error;

@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import { activePaths, type Chart, isWithin, leafPaths, runTogether, type TransitionInfo } from "../chart.ts";
 import { guardOf } from "../emit/transition-names.ts";
 import { matches as matchesEvent } from "../plan/declared.ts";
-import { withoutSecrets } from "../secrets.ts";
+import { Secrets } from "../secrets.ts";
 import { isRecord, matches, quoted } from "../values.ts";
 import type { PendingTimer, Step, World } from "../world.ts";
 
@@ -55,7 +55,8 @@ const maxDepth = 8;
 
 /** Prints a value on one line. Secrets are masked first, because a part of one would not be recognised. */
 export function brief(value: unknown, maxLength = 100): string {
-  const text = withoutSecrets(inspect(withoutSecrets(value), { breakLength: Infinity, compact: true, depth: 4 }));
+  const secrets = Secrets.inData();
+  const text = secrets.masked(inspect(secrets.masked(value), { breakLength: Infinity, compact: true, depth: 4 }));
   const line = text.replaceAll(/\n\s+at .*/g, "").replaceAll(/\n\s*/g, " ");
   return line.length > maxLength ? `${line.slice(0, maxLength)}…` : line;
 }
@@ -159,6 +160,21 @@ function movedDelay(chart: Chart, { before, ms }: Attempt, targets: readonly str
   return timer && timer.dueMs - before.nowMs;
 }
 
+/** Names the guard whose result has kept a step from `targets`. The result is empty if a target has changed instead. */
+function guardClause(chart: Chart, { outcomes }: Step, targets: readonly string[]): string {
+  for (const { transition, condition, value, isDecisive } of outcomes) {
+    const one = chart.byId.get(transition);
+    if (one === undefined || condition !== "" || isDecisive) continue;
+    const hasHidden = (other: TransitionInfo): boolean =>
+      other.source === one.source && other.event === one.event && other.index > one.index && leadsTo(other, targets);
+    const isCause = value
+      ? !leadsTo(one, targets) && (targets.length === 0 || chart.transitions.some(hasHidden))
+      : targets.length > 0 && leadsTo(one, targets);
+    if (isCause) return `, because the guard ${guardOf(chart, one)} ${value ? "allows it" : "refuses"}`;
+  }
+  return "";
+}
+
 /** @param failure the comparison that has failed. Without one, the step has thrown or was impossible. */
 export function deviationOf(chart: Chart, attempt: Attempt, failure?: Comparison): Deviation {
   const { trigger, before, step, expected, isIgnored = false, ms } = attempt;
@@ -189,8 +205,13 @@ export function deviationOf(chart: Chart, attempt: Attempt, failure?: Comparison
   if (delayMs !== undefined) return as("changed", `now takes ${delayMs} ms`);
   if (failure === undefined || (before !== null && source === undefined)) {
     const guarded = step.outcomes.flatMap(({ transition }) => chart.byId.get(transition) ?? []);
-    if (guarded.some((one) => leadsTo(one, targets)))
-      return as("changed", `is now refused by a guard${past}`, `refused ${targets.join()}`);
+    const refusing = guarded.find((one) => leadsTo(one, targets));
+    if (refusing !== undefined)
+      return as(
+        "changed",
+        `is now refused by the guard ${guardOf(chart, refusing)}${past}`,
+        `refused ${targets.join()}`,
+      );
     const guards = new Set(guarded.filter(({ event }) => event !== "").map((one) => guardOf(chart, one)));
     if (guards.size > 0) {
       const branch = `has lost a branch, and is now handled only if ${[...guards].join(" or ")}`;
@@ -201,7 +222,8 @@ export function deviationOf(chart: Chart, attempt: Attempt, failure?: Comparison
   const { what, actual } = failure;
   const present = entered.length > 0 ? `goes to ${entered.join(" and ")}` : "stays there";
   if (what.startsWith("nothing happens")) return as("changed", `now comes after another timer, which ${present}`);
-  if (what.includes("the states")) return as("changed", present + past, `${present} ${targets.join()}`);
+  if (what.includes("the states"))
+    return as("changed", present + guardClause(chart, step, targets) + past, `${present} ${targets.join()}`);
   if (isIgnored) return as("new", "is now handled");
   if (what === "the actions")
     return { ...as("changed", ""), ...actionsText(actual as unknown[], failure.expected as unknown[]) };

@@ -1,6 +1,6 @@
 /** Lets a generated file pass its owner's type checker and linter, although its payloads are guesses. */
 import type { AnyStateMachine } from "xstate";
-import { type AnyModel, defineModel, isModel, type ModelOptions } from "../model.ts";
+import { type AnyModel, isModel, modelOf, type ModelOptions } from "../model.ts";
 
 /** An argument of a generated function. Unlike `any`, it breaks no lint rule. */
 export interface Argument {
@@ -30,14 +30,14 @@ export interface Untyped {
 }
 
 /**
- * Like `defineModel`, but without checks of the payloads' types. Generated tests use it.
+ * Like `defineModel`, but without checks of the payloads' types and names. Generated tests use it.
  * @param source a machine, or a model to which `options` are added
  */
 export function testModel(source: unknown, options: Readonly<Record<string, Guess>> = {}): AnyModel {
   const given = options as ModelOptions<AnyStateMachine>;
   return isModel(source)
     ? { ...source, ...given, name: given.name ?? source.name }
-    : defineModel(source as AnyStateMachine, given);
+    : modelOf(source as AnyStateMachine, given);
 }
 
 /** Returns a factory with a type that takes any arguments. Generated tests use it. */

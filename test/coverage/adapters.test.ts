@@ -1,6 +1,6 @@
 /** docs/reference/GENERATED_TESTS.md, "Adapters": no mistake in an adapter lets a broken system pass in silence. */
 import fc from "fast-check";
-import { beforeEach, expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { defineModel, runPath, runPlan, type Sut } from "#coverage/coverage";
 import type { SearchedPlan } from "#coverage/plan/plan";
 import { planWithSearch } from "#coverage/plan/plan-tests";
@@ -9,14 +9,9 @@ import { machineOf } from "./chart-source.ts";
 const planOf = (config: string, options = {}): SearchedPlan => planWithSearch(defineModel(machineOf(config)), options);
 const survey = `{ initial: "form", states: {
   form: { initial: "editing", states: { editing: { on: { reject: "failed" } }, failed: {} } },
+  lost: {},
 } }`;
 const idle = { start() {}, send() {} };
-
-let warnings: string[];
-beforeEach(() => {
-  warnings = [];
-  vi.spyOn(process, "emitWarning").mockImplementation((warning) => void warnings.push(String(warning)));
-});
 
 it.each<[string, Partial<Sut>, RegExp]>([
   ["a key that is no state", { states: { form() {}, failed() {} } }, /"failed" is no state.*write "form.failed"/],
@@ -26,27 +21,33 @@ it.each<[string, Partial<Sut>, RegExp]>([
   ["no checks", {}, /no checks/],
   ["an empty table of checks", { states: {} }, /no checks/],
   ["an observation without values", { observe() {} }, /no checks/],
-])("%s is one warning, and an error in a strict run", async (_, checks, message) => {
+  ["a check that finds nothing", { states: { form: () => null } }, /"form".*returned null/],
+  ["a check that counts nothing", { states: { form: () => 0 } }, /"form".*returned 0/],
+  ["a check that is missing", { states: { form() {}, "form.failed": undefined as never } }, /is no function/],
+  ["a misspelt key", { states: { form() {}, "form.faild"() {} } }, /did you mean "form.failed"/],
+  ["a check of a state that no path visits", { states: { lost() {} } }, /no checks that this plan runs/],
+  ["an observation that is true", { states: { form() {} }, observe: () => true }, /observe returned true/],
+  ["an observation of undefined values", { observe: () => ({ title: undefined }) }, /no checks/],
+  ["an expected value that is not observed", { states: { form() {} }, expected: () => ({ title: "a" }) }, /title/],
+])("%s is an error", async (_, checks, message) => {
   const plan = planOf(survey);
-  for (const run of [1, 2])
-    expect({ run, ...(await runPlan(plan, { ...idle, ...checks })) }).toMatchObject({ failed: 0 });
-  expect(warnings).toEqual([expect.stringMatching(message)]);
-  await expect(runPath(plan, plan.tests[0]!, { ...idle, ...checks }, { strict: true })).rejects.toThrow(message);
+  await expect(runPath(plan, plan.tests[0]!, { ...idle, ...checks })).rejects.toThrow(message);
+  const { passed } = await runPlan(plan, { ...idle, ...checks }).catch(() => ({ passed: false }));
+  expect(passed).toBe(false);
 });
 
 it.each<Partial<Sut>>([
   { states: { "form.failed": () => true } },
   { states: { form: () => undefined } },
   { observe: () => ({ status: "active" }) },
-])("a correct adapter passes a strict run (%#)", async (checks) => {
-  expect((await runPlan(planOf(survey), { ...idle, ...checks }, { strict: true })).passed).toBe(true);
-  expect(warnings).toEqual([]);
+])("a correct adapter passes (%#)", async (checks) => {
+  expect((await runPlan(planOf(survey), { ...idle, ...checks })).passed).toBe(true);
 });
 
-it("a strict run retries a check that returns false", async () => {
+it("a run retries a check that returns false", async () => {
   let calls = 0;
   const sut = { ...idle, timeoutMs: 60_000, states: { form: () => (calls += 1) > 1 } };
-  expect((await runPlan(planOf(survey), sut, { strict: true })).passed).toBe(true);
+  expect((await runPlan(planOf(survey), sut)).passed).toBe(true);
 });
 
 it.each([
@@ -97,11 +98,10 @@ function pageAdapter(open: () => Sut["states"]): Sut {
 it("the checks of an adapter are read only while its system runs", async () => {
   const plan = planOf(survey);
   const working = pageAdapter(() => ({ form() {} }));
-  expect((await runPlan(plan, working, { strict: true })).passed).toBe(true);
+  expect((await runPlan(plan, working)).passed).toBe(true);
   const { tests } = await runPlan(
     plan,
     pageAdapter(() => expect.unreachable("no browser")),
   );
   expect(tests[0]?.failure?.message).toContain("no browser");
-  expect(warnings).toEqual([]);
 });

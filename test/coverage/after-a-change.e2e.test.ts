@@ -45,7 +45,7 @@ it("a factory's file outlives an edit of a type, but not a new guard", async () 
   edit("form.ts", ["{ actions:", '{ guard: ({ event }) => event.user.name !== "root", actions:']);
   const checked = await generate("form.ts", "--check", "--threshold", "100");
   expect(checked).toEqual(ends(1, 'no test covers "post" when event.user.name !== "root" refuses'));
-  expect(checked.text).toContain("below 100%: guards 50.0%");
+  expect(checked.text).not.toContain("%");
 });
 
 it("imported content is not copied, but the choice of a row is tested", async () => {

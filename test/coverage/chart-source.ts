@@ -12,7 +12,6 @@ import { findModel } from "#coverage/infer/infer-model";
 import type { SearchedPlan } from "#coverage/plan/plan";
 import { planWithSearch } from "#coverage/plan/plan-tests";
 import { steadyPlan } from "#coverage/run/steady";
-import { withTimerRestarts } from "#coverage/plan/timer-restarts";
 
 export function machineOf(config: string): xstate.AnyStateMachine {
   const make = runInThisContext(
@@ -31,7 +30,7 @@ export function edited(text: string, ...edits: (readonly [string, string])[]): s
 /** @param source the text from which the search reads the declared types */
 export function planOf(machine: xstate.AnyStateMachine, source = ""): SearchedPlan {
   const { model, routes } = findModel(machine, { effort: 0.1, source });
-  return steadyPlan(withTimerRestarts(planWithSearch(model, { routes, maxSteps: 10 }))).plan;
+  return steadyPlan(planWithSearch(model, { routes, maxSteps: 10 })).plan;
 }
 
 export const fileOf = (plan: SearchedPlan): string =>

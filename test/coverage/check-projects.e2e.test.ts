@@ -147,7 +147,9 @@ it("covers tables and classes of errors, and writes a file with a secret again",
   expect(await generate("tools.js")).toEqual(ends(0));
   const leaking = read("tools.coverage.test.js").replace("token: anything", 'token: "made-up-token"');
   write("tools.coverage.test.js", withChecksum(leaking));
-  expect(await generate("tools.js", "--check")).toEqual(ends(0, "contains a secret"));
+  expect(await generate("tools.js", "--check")).toEqual(
+    ends(1, /contains a secret: write it again with `quorate coverage tools.js/),
+  );
   write(
     "tools.js",
     read("tools.js").replace("gone: {}", 'gone: { on: { drop: "idle" } }').replace("pick,", 'pick, skip: "gone",'),

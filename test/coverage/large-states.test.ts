@@ -4,7 +4,8 @@ import { assign, createMachine } from "xstate";
 import { findModelIn } from "#coverage/infer/infer-model";
 import { searchFaults } from "#coverage/invariants/check";
 import { sequenceOf } from "#coverage/invariants/describe";
-import { type AnyModel, defineModel } from "#coverage/model";
+import { defineModel } from "#coverage/define-model";
+import { type AnyModel } from "#coverage/model";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the charts of these tests are untyped
 type Args = any;

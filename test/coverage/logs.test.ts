@@ -19,7 +19,7 @@ it("an escaped text has no command, and keeps its value as JSON", () => {
 it("a secret is masked everywhere but inside a public name", () => {
   onTestFinished(() => {
     vi.unstubAllEnvs();
-    noteNames("drawn", () => []);
+    noteNames("drawn", () => ({ written: [] }));
   });
   const secrets = fc.stringMatching(/^[a-z$.+(]{8,12}$/);
   const around = fc.array(fc.stringMatching(/^[A-Z]{1,3}$/), { minLength: 2, maxLength: 4 });
@@ -27,7 +27,7 @@ it("a secret is masked everywhere but inside a public name", () => {
     fc.property(secrets, around, fc.array(fc.boolean()), (secret, parts, areNames) => {
       const name = parts.join(secret);
       vi.stubEnv("DB_PASSWORD", secret);
-      noteNames("drawn", () => [name]);
+      noteNames("drawn", () => ({ written: [name] }));
       const textWith = (value: string): string => areNames.map((isName) => (isName ? name : value)).join(" ");
       expect(withoutSecrets(textWith(secret))).toBe(textWith("***"));
     }),

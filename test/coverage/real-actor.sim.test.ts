@@ -12,7 +12,7 @@ import {
   sendTo,
 } from "xstate";
 import { searchFaults } from "#coverage/invariants/check";
-import { defineModel } from "#coverage/model";
+import { defineModel } from "#coverage/define-model";
 import { RepeatableRandom } from "#coverage/random";
 import { sized } from "#test/support/short-run";
 

@@ -6,7 +6,7 @@ const { write, read, quorate, generate } = useProject();
 const machine = (to: string): string => `import { createMachine } from "xstate";
 export const door = createMachine({ id: "door", initial: "a", states: { a: { on: { go: "${to}" } }, b: {}, c: {} } });`;
 
-it("tests that fail on the runner's machine do not move to another build in silence", async () => {
+it("tests that fail on the runner's machine do not move to another build", async () => {
   const imports = { "#door": { source: "./src/door.js", default: "./dist/door.js" } };
   write("app/package.json", JSON.stringify({ type: "module", scripts: { test: "vitest run" }, imports }));
   write(
@@ -19,9 +19,11 @@ it("tests that fail on the runner's machine do not move to another build in sile
     "app/door.model.ts",
     'import { defineModel } from "quorate/coverage"; import { door } from "#door"; export const model = defineModel(door);',
   );
-  expect((await quorate("coverage", "app/door.model.ts", "--out")).text).toMatch(
-    /^warning: .*stale build.*--conditions/m,
-  );
+  expect(await quorate("coverage", "app/door.model.ts", "--out")).toEqual({
+    code: 1,
+    text: expect.stringMatching(/^error: .*loads another machine.*--conditions/m),
+  });
+  expect(() => read("app/door.coverage.test.ts")).toThrow("ENOENT");
   const { code, text } = await quorate("coverage", "app/door.model.ts", "--out", "--conditions", "source");
   expect({ code, warnings: text.match(/^warning.*/gm) }).toEqual({ code: 0, warnings: null });
   expect(read("app/door.coverage.test.ts")).toContain('{ to: "b" }');

@@ -3,6 +3,7 @@ import type { SearchedPlan } from "#coverage/plan/plan";
 import type { Report } from "#coverage/emit/report";
 import { playedTests } from "#coverage/emit/playback";
 import { withNames } from "#coverage/emit/transition-names";
+import { withoutSecrets } from "#coverage/secrets";
 import { chartDefinition } from "../chart/definition.ts";
 import { boxesOf } from "./active-state.ts";
 import { type Definitions, type HelloFrame, type PlannedTest, streamVersion } from "./stream.ts";
@@ -31,7 +32,7 @@ export function testRecording(plan: SearchedPlan, { taken, visited, uncovered, n
       missing: uncovered.map(({ id, reason }) => ({ id: named(id), reason: named(reason) })),
     },
   };
-  return `${JSON.stringify(hello)}\n${JSON.stringify(definitions)}\n`;
+  return `${JSON.stringify(withoutSecrets(hello))}\n${JSON.stringify(withoutSecrets(definitions))}\n`;
 }
 
 /** How often each event was handled in each box of the chart. */

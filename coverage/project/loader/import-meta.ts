@@ -4,6 +4,7 @@ import { createRequire } from "node:module";
 import { dirname, join, posix, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseEnv } from "node:util";
+import { allVariables, watchedVariables } from "../../environment.ts";
 import { noteVariables } from "../../secrets.ts";
 
 interface GlobOptions {
@@ -26,9 +27,9 @@ export function environmentOf(root: string, mode: string): object {
     .map((name) => join(root, name))
     .filter((path) => existsSync(path))
     .flatMap((path) => Object.entries(parseEnv(readFileSync(path, "utf8"))));
-  const variables = [...declared, ...Object.entries(process.env)].filter(([name]) => name.startsWith("VITE_"));
+  const variables = [...declared, ...allVariables()].filter(([name]) => name.startsWith("VITE_"));
   noteVariables(variables);
-  return { ...Object.fromEntries(variables), MODE: mode, DEV: true, PROD: false, SSR: true, BASE_URL: "/" };
+  return Object.assign(watchedVariables(variables), { MODE: mode, DEV: true, PROD: false, SSR: true, BASE_URL: "/" });
 }
 
 export function importMeta(path: string, root: string, env: object, require: (name: string) => unknown): object {

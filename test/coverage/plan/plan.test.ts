@@ -105,8 +105,8 @@ describe("a plan", () => {
 
   it("takes the word of a model for what is unreachable, unless it is covered", () => {
     const claimed = { "transition locked|unlock|2": "the lock never wears", "state nowhere": "gone" };
-    const plan = planTests(defineModel(door, { ...doorModel, unreachable: claimed }));
-    expect(plan.coverage.wrongClaims).toHaveLength(2);
+    const wrong = defineModel(door, { ...doorModel, unreachable: claimed });
+    expect(() => planTests(wrong)).toThrow(/and is covered; .* names no item/);
     const open = planTests(
       defineModel(door, {
         events: {},
@@ -218,7 +218,7 @@ describe("a run", () => {
 
   it("fails where a system cannot be made to do a step, and plans around it when told so", async () => {
     const canDo = ({ kind }: { readonly kind: string }): boolean => kind !== "advance";
-    const sut = { start: () => undefined, send: () => undefined, canDo };
+    const sut = { start: () => undefined, send: () => undefined, canDo, states: { closed() {} } };
     const result = await runPlan(planTests(doorModel), sut);
     expect(result).toMatchObject({ passed: false });
     expect(result.tests.find(({ failure }) => failure !== null)?.failure?.message).toMatch(/plan without it/);

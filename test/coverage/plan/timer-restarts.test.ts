@@ -4,7 +4,6 @@ import { chartSut, defineModel, runPlan } from "#coverage/coverage";
 import type { KeptTest } from "#coverage/plan/plan";
 import { planWithSearch } from "#coverage/plan/plan-tests";
 import { readKept } from "#coverage/emit/read-test-file";
-import { withTimerRestarts } from "#coverage/plan/timer-restarts";
 import { differences, edited, fileOf, machineOf, write } from "../chart-source.ts";
 import { failures } from "../failures.ts";
 
@@ -40,9 +39,9 @@ it.each([
 });
 
 it.each([
-  [{}, true],
-  [{ timerRestarts: true }, false],
-  [{ timerRestarts: true, maxSteps: 1, cover: ["transitions"] as const }, false],
+  [{}, false],
+  [{ cover: ["states"] as const }, true],
+  [{ maxSteps: 1, cover: ["transitions"] as const }, false],
 ])("with %o, it is %s that a system which never restarts its timer passes the plan", async (options, passes) => {
   const plan = planWithSearch(defineModel(machineOf(idle)), options);
   const systemOf = (config: string) => chartSut(defineModel(machineOf(config)));
@@ -52,7 +51,6 @@ it.each([
 
 it("a system that cannot let time pass gets no test of a restart", () => {
   const { tests } = planWithSearch(defineModel(machineOf(idle)), {
-    timerRestarts: true,
     canDo: ({ kind }) => kind !== "advance",
   });
   expect(tests.flatMap(({ steps }) => steps).filter(({ kind }) => kind === "advance")).toEqual([]);
@@ -65,7 +63,6 @@ it("a new restart needs a test", async () => {
 });
 
 it.each([idle, debounce])("a regeneration writes the same tests (%#)", (config) => {
-  const written = (keep: KeptTest[]): string =>
-    fileOf(withTimerRestarts(planWithSearch(defineModel(machineOf(config)), { keep })));
+  const written = (keep: KeptTest[]): string => fileOf(planWithSearch(defineModel(machineOf(config)), { keep }));
   expect(written(readKept(written([])))).toBe(written([]));
 });

@@ -28,7 +28,7 @@ describe("an edit", () => {
     ['"warn", ', "", 'changed "retry" in failed no longer runs warn'],
     ["tries + 1", "tries + 2", 'changed "retry" in failed leaves context.tries as 2; it was 1'],
     ["tries: 0", "tries: 5", "changed the start leaves context.tries as 5; it was 0"],
-    ["> 99", "> 999", 'changed "order" in cart is now refused by a guard; it went to paying'],
+    ["> 99", "> 999", 'changed "order" in cart is now refused by the guard event.cents > 999; it went to paying'],
     ['"/help"', '"/"', `changed "ui:help" in cart leaves the meta of help as { page: '/' }; it was { page: '/help' }`],
   ])("of %s to %s is one difference, which a failing test says too", async (before, after, line) => {
     const config = edited(checkout, [before, after]);

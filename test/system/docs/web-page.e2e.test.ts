@@ -65,7 +65,7 @@ async function firstFailure(plan: Plan, bug: keyof typeof bugs | ""): Promise<st
   try {
     // Only the right page checks that each button stands still and is not covered: that takes frames.
     const sut = withoutTimeLimits(await context.newPage(), bug !== "");
-    for (const path of plan.tests) await runPath(plan, path, sut, { strict: true });
+    for (const path of plan.tests) await runPath(plan, path, sut);
     return "";
   } catch (error) {
     return (error as Error).message.replace(/: locator.*/, "");
