@@ -95,6 +95,10 @@ it.skipIf(!canRun)("counts the actors of each state, lists them, and replays one
   await page.locator('[data-job="action"] .problem', { hasText: markup }).waitFor();
   await expect.poll(() => page.locator("[data-context]").textContent()).toContain(markup);
   await page.locator('.on[data-state="paid.packing"]').waitFor();
+  const size = page.viewportSize()!;
+  await page.setViewportSize({ width: 1024, height: 600 });
+  expect((await page.getByRole("button", { name: "Replay" }).boundingBox())?.height).toBeGreaterThan(10);
+  await page.setViewportSize(size);
   await page.getByRole("button", { name: "Replay" }).click();
   await page.locator("[data-transcript] li button").last().click();
   await page.locator('[data-replay]:has([data-ended="true"]) .on[data-state="paid.packing"]').waitFor();

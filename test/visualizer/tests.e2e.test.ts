@@ -65,8 +65,9 @@ describe.skipIf(findChromium() === undefined)("quorate coverage --report recordi
     await page.locator('[data-state="forgotten"]', { hasText: "never" }).waitFor();
     await page.locator('.heat0[data-state="planning.lost"]').waitFor();
     await expect.poll(() => page.locator('.heat0[data-state^="planning."]').count()).toBe(1);
+    expect(await page.locator("[data-step]").innerText()).not.toBe("step 0 of 0");
     await page.getByText(/^Not covered: 4$/).click();
-    await page.getByText("transition forgotten|remember|0").waitFor();
+    await page.getByText("transition forgotten --remember--> planning").waitFor();
   });
 
   it("plays a test step by step, by the keys and by the mouse", async () => {

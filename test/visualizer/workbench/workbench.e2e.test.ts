@@ -65,14 +65,37 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     return { actor: actor.start(), ...inspection };
   }
 
-  async function openFile(text: string): Promise<void> {
+  async function openFile(text: string): Promise<string> {
     const root = mkdtempSync(join(import.meta.dirname, "../../../dist/.workbench-"));
     onTestFinished(() => rmSync(root, { recursive: true }));
     writeFileSync(join(root, "file.mjs"), `import { assign, createMachine, setup } from "xstate";\n${text}`);
     const inspect = startInspect([join(root, "file.mjs")]);
     onTestFinished(() => void inspect.child.kill("SIGTERM"));
     await page.goto(await inspect.url);
+    return join(root, "file.mjs");
   }
+
+  it("opens on the parent, fits a laptop, takes Enter, and forgets a saved test at the next edit", async () => {
+    const size = page.viewportSize()!;
+    onTestFinished(() => page.setViewportSize(size));
+    await page.setViewportSize({ width: 1366, height: 657 });
+    const file = await openFile(`export const audit = createMachine({ id: "audit" });
+      const keep = { actions: assign({ got: ({ event }) => event.item }) };
+      const on = Object.fromEntries([..."abcdefgh"].map((type) => [type, keep]));
+      export const shop = createMachine({ id: "shop", context: { got: 0 }, initial: "cart", states: { cart: { on, invoke: { src: audit } } } });`);
+    await active("cart");
+    await page.locator('[data-searching="false"]').waitFor();
+    const context = await page.locator(".context .tree").boundingBox();
+    expect(context!.y + context!.height).toBeLessThan((await page.locator(".path").boundingBox())!.y);
+    await page.getByLabel("Payload").fill('{"item":"mine"}');
+    await page.keyboard.press("Enter");
+    await page.keyboard.press("Enter");
+    await page.locator(".context", { hasText: "mine" }).waitFor();
+    await press("Save as test");
+    await page.getByText("Saved as").waitFor();
+    writeFileSync(file, readFileSync(file, "utf8").replace("event.item", "evnt.item"));
+    await page.locator("[data-feedback]", { hasText: "Step 1 throws: " }).waitFor();
+  });
 
   it("opens the invoked and the spawned children of a file from their states, and keeps the parent's path", async () => {
     await openFile(`const child = (id) => createMachine({ id, initial: id + "Idle", states: { [id + "Idle"]: {} } });

@@ -25,6 +25,8 @@ const minListScale = 0.33;
  */
 const minNamedScale = 0.45;
 const maxSmallStates = 30;
+/** So few states say little without their arrows, and never become a list. */
+const maxTinyStates = 12;
 /** A narrower frame, as on a phone, would show too little of such a chart. */
 const minNamedWidth = 600;
 /** A window that is being dragged is fitted once it has rested for this long. */
@@ -40,7 +42,8 @@ const isReady = computed(() => chart.value !== null && frame.value.width > 0);
 /** Returns the scale at which a level must fit the frame. The list of states, which follows the last level, always does. */
 function minScaleOf(definition: ChartDefinition, level: number, isRequested: boolean): number {
   const levels = levelsOf(definition, hasTokens.peek());
-  if (level >= levels.length - 1) return level === levels.length - 1 ? minOverviewScale : 0;
+  const keepsArrows = !hasTokens.peek() && definition.states.length <= maxTinyStates;
+  if (level >= levels.length - 1) return level === levels.length - 1 && !keepsArrows ? minOverviewScale : 0;
   const keepsNames =
     !isRequested &&
     !hasTokens.peek() &&
