@@ -14,6 +14,7 @@ import { lists } from "./lists.ts";
 import { locks } from "./locks.ts";
 import { memory } from "./memory.ts";
 import { network } from "./network.ts";
+import { counters, once } from "./once.ts";
 import { failover, stop } from "./outage.ts";
 import { quiet } from "./quiet.ts";
 import { ring, ringKeys } from "./ring.ts";
@@ -46,6 +47,8 @@ export const defaultParts: readonly Part[] = [
   watches,
   unrelated,
   locks,
+  once,
+  counters,
   gateway,
   keyspace,
   ring,
