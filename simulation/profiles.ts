@@ -27,6 +27,8 @@ export interface Profile {
   readonly syncsUs: readonly number[];
   /** The share of seeds whose network has no background loss or delay. */
   readonly calm: number;
+  /** The share of seeds whose leaders trust their leases. Default: 0.1. */
+  readonly trustShare?: number;
 }
 
 const defaultTimings = (): Partial<Settings> => ({});
@@ -96,6 +98,7 @@ export const profiles: readonly Profile[] = [
   {
     // Provokes two leaders at a time, of which one does not know that it is deposed.
     name: "leases",
+    trustShare: 0.6,
     weight: 3,
     kinds: ["isolate", "depose", "pause", "suspend", "standstill", "oneWay", "clockRate", "weather"],
     scenarios: [
@@ -126,6 +129,7 @@ export const profiles: readonly Profile[] = [
   {
     // Tests the exact timing of a follower's last heartbeat, with readers that stay with their old leader.
     name: "heartbeats",
+    trustShare: 0.9,
     weight: 2,
     kinds: ["isolate", "oneWay", "pause", "clockRate"],
     scenarios: [scenarios.lateOrders, scenarios.losesFollowers],
@@ -221,6 +225,7 @@ export const profiles: readonly Profile[] = [
   {
     // Tests nodes whose settings differ or change.
     name: "configurations",
+    trustShare: 0.6,
     weight: 2,
     kinds: ["settings", "settings", "standstill", "isolate", "crash", "pause", "oneWay"],
     scenarios: [scenarios.losesFollowers, scenarios.lateAnswers, scenarios.lateOrders],

@@ -27,7 +27,7 @@ export function withWorld(plan: Required<Schedule>, { seed, fixed }: RunPlanOpti
     ...(fixed !== true && workloads.includes("locks") && random.chance(0.5) && { hasAccessRules: true }),
   };
   const kinds: FaultKind[] = worldKinds.filter(() => random.chance(0.3));
-  // Only a virtual machine can stand still. Few seeds of applications have one, so each of those gets that fault.
+  // Locks and lifetimes must survive a machine that stands still, so each seed of an application gets that fault.
   if (workloads.length > 1) kinds.push("standstill");
   const faults = kinds
     .flatMap((kind) => planSingle(`${seed}/${kind}`, kind, setup))

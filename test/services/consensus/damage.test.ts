@@ -9,7 +9,6 @@ import { leaderParts } from "./leader/rounds.ts";
 let x: LeaderHarness;
 beforeEach(() => {
   x = new LeaderHarness();
-  x.renew();
 });
 
 describe("a damaged object", () => {
@@ -96,6 +95,7 @@ describe("a damaged object", () => {
     await x.put();
     expect(x.said()).toEqual(["put:ok"]);
     x.submit("get");
+    await x.clock.settle();
     expect(x.said()).toEqual(["get:ok"]);
   });
 

@@ -6,7 +6,6 @@ import { LeaderHarness } from "./leader-harness.ts";
 let x: LeaderHarness;
 beforeEach(() => {
   x = new LeaderHarness();
-  x.renew();
 });
 
 describe("a leader that is to go", () => {

@@ -220,7 +220,8 @@ describe("a leader", () => {
     const answers = x.ask("get");
     expect(answers).toEqual([]);
     const request = find("put", await x.receive());
-    await x.receive(replyTo(request, { kind: "stored", seq: request.object.ballot.seq }));
+    const sent = await x.receive(replyTo(request, { kind: "stored", seq: request.object.ballot.seq }));
+    await x.receive(replyTo(find("checkEpoch", sent), { kind: "ok" }));
     expect(answers).toMatchObject([{ code: "ok", version: "4.1" }]);
   });
 

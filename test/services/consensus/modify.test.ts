@@ -13,7 +13,6 @@ let x: LeaderHarness;
 let ran: string[];
 beforeEach(() => {
   x = new LeaderHarness();
-  x.renew();
   ran = [];
   x.modifiers.set("append", (value, argument, vsn) => {
     ran.push(`${text(value)}@${vsn.epoch}.${vsn.seq}`);
@@ -102,6 +101,9 @@ describe("modify", () => {
   });
 
   it("that changes nothing writes nothing, and answers under a lease or after a check (R19)", async () => {
+    x.settings = { ...x.settings, trustLease: true };
+    x.confirmsChecks = false;
+    x.renew();
     await x.put();
     x.said();
     const writes = x.sent.length;
@@ -144,6 +146,7 @@ describe("its bytes", () => {
 
 describe("countQuorum", () => {
   it("counts who answers in time", async () => {
+    x.confirmsChecks = false;
     x.submit("countQuorum", "");
     await x.clock.settle();
     x.reply("b", x.last("check").req, { kind: "ok" });

@@ -83,7 +83,7 @@ describe("R15, R7: durable before it is answered", () => {
 
 describe("R19, P4: a leader's lease", () => {
   it("runs from the sending of the commit that is confirmed", async () => {
-    await x.leading();
+    x = await new HostHarness({}, { trustLease: true }).leading();
     expect(x.ask("get")).toMatchObject([{ code: "absent" }]);
     // The next commit leaves, and is confirmed late.
     let commit: PeerMessage | undefined;

@@ -5,7 +5,6 @@ import { LeaderHarness } from "./leader-harness.ts";
 let x: LeaderHarness;
 beforeEach(() => {
   x = new LeaderHarness();
-  x.renew();
 });
 
 describe("R13, R14: when the views change", () => {
@@ -58,7 +57,7 @@ describe("R13, R14: when the views change", () => {
   it("an epoch check under way needs both too", async () => {
     await x.put();
     x.said();
-    await x.clock.advance(400);
+    x.confirmsChecks = false;
     x.submit("get");
     await x.clock.settle();
     const { req } = x.last("check");

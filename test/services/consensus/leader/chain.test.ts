@@ -13,7 +13,6 @@ import { LeaderHarness } from "../leader-harness.ts";
 let x: LeaderHarness;
 beforeEach(() => {
   x = new LeaderHarness();
-  x.renew();
 });
 
 /** Returns the seqs of a key's puts to one follower. */
@@ -27,16 +26,16 @@ async function ack(seq: number): Promise<void> {
 }
 
 /** Renews a watch, and returns the history of its leader. */
-function watch(): WatchResponse {
+async function watch(): Promise<WatchResponse> {
   let response: unknown;
   const value = toJsonBytes({ id: "w", start: "", end: "", values: true, isOver: false, since: 0 });
-  x.renew();
   x.leader.submit({
     request: { ...internalGet, id: 1, op: "watch", value },
     deadline: Infinity,
     sendChange: () => undefined,
     respond: (result) => void (response = fromJsonBytes(result.value)),
   });
+  await x.clock.settle();
   return response as WatchResponse;
 }
 
@@ -56,19 +55,19 @@ it("evaluates in order, and answers each call only when the write that it saw ha
 });
 
 it("settles earlier writes by a later quorum, in order, and keeps the frontier below the rest", async () => {
-  watch();
+  await watch();
   await ack(1);
   for (let n = 0; n < 4; n += 1) x.submit("put");
-  expect(watch().progress?.frontier).toBe(1);
+  expect((await watch()).progress?.frontier).toBe(1);
   await ack(3);
   expect(x.ended.map(({ version }) => version)).toEqual(["6.2", "6.3"]);
-  expect(watch()).toMatchObject({ missed: [{ version: "6.2" }, { version: "6.3" }], progress: { frontier: 3 } });
+  expect(await watch()).toMatchObject({ missed: [{ version: "6.2" }, { version: "6.3" }], progress: { frontier: 3 } });
   await x.clock.advance(4000);
   expect(new Set(sent().slice(4))).toEqual(new Set([4, 5]));
 });
 
 it("resends a chain whose callers have timed out, lets nobody join it, and publishes all of it", async () => {
-  watch();
+  await watch();
   await ack(1);
   for (const op of ["put", "create", "put"] as const) x.submit(op, "k", { timeoutMs: 300 });
   await x.clock.advance(10_000);
@@ -78,10 +77,13 @@ it("resends a chain whose callers have timed out, lets nobody join it, and publi
   await ack(3);
   await ack(4);
   expect(x.said()).toEqual(["put:ok"]);
-  expect(watch().missed?.map(({ version }) => version)).toEqual(["6.2", "6.3", "6.4"]);
+  expect((await watch()).missed?.map(({ version }) => version)).toEqual(["6.2", "6.3", "6.4"]);
 });
 
 it("confirms the leadership for a read whose lease has ended meanwhile (R19)", async () => {
+  x = new LeaderHarness({ trustLease: true });
+  x.confirmsChecks = false;
+  x.renew();
   x.submit("put");
   x.submit("get");
   await x.clock.advance(350);

@@ -8,7 +8,6 @@ import { maxReadMs, ReadBudget } from "#services/storage/log/read-budget";
 let x: LeaderHarness;
 beforeEach(() => {
   x = new LeaderHarness();
-  x.renew();
 });
 
 const seqs = (kind: "put") => x.sent.filter((one) => one.kind === kind).map(({ object }) => object?.ballot.seq);
@@ -102,6 +101,7 @@ describe("R2: operations on one key", () => {
     x.reply("b", other.req, { kind: "stored", seq: 2 });
     expect(x.said()).toEqual(["put:ok"]);
     x.reply("b", x.sent[0]?.req ?? 0, { kind: "stored", seq: 1 });
+    await x.clock.settle();
     expect(x.ended.map(({ op, code, text }) => `${op}:${code}:${text}`)).toEqual(["put:ok:", "get:ok:v1"]);
     await x.clock.settle();
     await x.ack();
@@ -118,9 +118,10 @@ describe("R2: operations on one key", () => {
     expect(x.said()).toEqual(["put:UNAVAILABLE", "put:UNAVAILABLE", "put:UNAVAILABLE"]);
   });
 
-  it("that end at once do not pile up on the stack", () => {
+  it("that end at once do not pile up on the stack", async () => {
     x.settings = { ...x.settings, maxQueuedPerKey: 1_000_000 };
     for (let time = 0; time < 50_000; time += 1) x.submit("get");
+    await x.clock.settle();
     expect(x.ended).toHaveLength(50_000);
   });
 
@@ -142,7 +143,6 @@ describe("R1: an object is answered from only when it is settled", () => {
     x.submit("put", "k", { timeoutMs: 400 });
     await x.clock.advance(500);
     expect(x.said()).toEqual(["put:UNKNOWN_OUTCOME"]);
-    x.renew();
     x.submit("get");
     await x.clock.settle();
     expect(x.said()).toEqual([]);
@@ -174,8 +174,8 @@ describe("R1: an object is answered from only when it is settled", () => {
     x.said();
     await x.put();
     expect(x.last("put").object?.ballot).toEqual({ epoch: leaderEpoch, seq: 2 });
-    x.renew();
     x.submit("get");
+    await x.clock.settle();
     expect(x.said()).toEqual(["put:ok", "get:ok"]);
   });
 
@@ -183,7 +183,6 @@ describe("R1: an object is answered from only when it is settled", () => {
     x.submit("put", "k", { timeoutMs: 400 });
     await x.clock.advance(500);
     await x.ack("b");
-    x.renew();
     x.submit("get");
     await x.clock.settle();
     expect(x.said()).toEqual(["put:UNKNOWN_OUTCOME"]);
@@ -243,6 +242,7 @@ describe("preconditions", () => {
     x.submit("update", "k", { version: "other" });
     x.submit("safeDelete", "k", { version: "other" });
     x.submit("update", "absent", { version: "other" });
+    await x.clock.settle();
     expect(x.ended.map(({ op, code, version: held }) => `${op}:${code}:${held}`)).toEqual([
       `create:PRECONDITION_FAILED:${version}`,
       `update:PRECONDITION_FAILED:${version}`,
@@ -260,8 +260,9 @@ describe("preconditions", () => {
     expect(x.said()).toEqual(["safeDelete:ok", "get:absent", "create:ok"]);
   });
 
-  it("of a read: an absent key writes nothing (P7)", () => {
+  it("of a read: an absent key writes nothing (P7)", async () => {
     x.submit("get");
+    await x.clock.settle();
     expect(x.said()).toEqual(["get:absent"]);
     expect(x.sent).toEqual([]);
     expect(x.storage.objects.size).toBe(0);
@@ -270,6 +271,11 @@ describe("preconditions", () => {
 
 describe("R19: authority", () => {
   const check = (from: string) => x.reply(from, x.last("check").req, { kind: "ok" });
+  beforeEach(() => {
+    x = new LeaderHarness({ trustLease: true });
+    x.confirmsChecks = false;
+    x.renew();
+  });
 
   it.each<[string, "get" | "create", string]>([
     ["a read", "get", "get:ok"],
@@ -334,14 +340,39 @@ describe("R19: authority", () => {
     expect(x.said()).toEqual(["get:UNAVAILABLE"]);
   });
 
-  it("leases need not be trusted", async () => {
-    x = new LeaderHarness({ trustLease: false });
+  it("no lease is trusted by default", async () => {
+    x = new LeaderHarness();
+    x.confirmsChecks = false;
     x.renew();
     x.submit("get");
     await x.clock.settle();
     expect(x.said()).toEqual([]);
     check("b");
     expect(x.said()).toEqual(["get:absent"]);
+  });
+
+  it.each(["get", "settle", "create", "holders"] as const)(
+    "%s leaves its key to a write while it waits",
+    async (op) => {
+      await x.put();
+      await x.clock.advance(400);
+      x.said();
+      x.submit(op);
+      await x.put();
+      expect(x.said()).toEqual(["put:ok"]);
+      check("b");
+      expect(x.said()).toHaveLength(1);
+    },
+  );
+
+  it("a leader that hands over waits for the check of its last read", async () => {
+    await x.clock.advance(400);
+    x.submit("get");
+    x.leader.drain(() => x.leader.stop());
+    await x.clock.settle();
+    check("b");
+    await x.clock.settle();
+    expect([x.said(), x.clock.armed]).toEqual([["get:absent"], 0]);
   });
 
   it("a quorum is asked for by pingQuorum and checkQuorum in one round trip, whatever the lease", async () => {
@@ -366,6 +397,7 @@ describe("R6, R8: the end of leadership", () => {
   it("ends rounds in doubt, the rest as never begun, and nothing begins afterwards", async () => {
     await x.put("settled");
     x.said();
+    x.confirmsChecks = false;
     x.submit("put");
     x.submit("delete");
     x.submit("get");
@@ -419,7 +451,6 @@ describe("an epoch that is over", () => {
     x.storage.objects.set("k", objectOf("k", leaderEpoch, 3));
     vi.spyOn(x.storage, call).mockRejectedValue(new Error("planted"));
     const request = { ...JSON.parse(everything), ...(call === "sums" && { spans: [["a", "z", 0, 0, 0]] }) };
-    x.renew();
     x.submit("list", "", { value: new TextEncoder().encode(JSON.stringify(request)) });
     await x.clock.settle();
     expect(x.said()).toEqual(["list:UNAVAILABLE"]);
@@ -433,7 +464,6 @@ describe("an epoch that is over", () => {
       for (const end of running.splice(0)) end();
       await x.clock.settle();
     };
-    x.renew();
     for (let n = 0; n < 100; n += 1) x.submit("list", "", { value });
     await x.clock.settle();
     expect(running).toHaveLength(8);
@@ -504,6 +534,7 @@ describe("a read of a slow disk", () => {
     await x.clock.advance(10);
     expect(x.said()).toEqual([]);
     nextTurn();
+    await x.clock.settle();
     expect([x.said(), held.mock.calls[0]?.[0]]).toEqual([["get:UNAVAILABLE", "get:absent"], { object: null }]);
   });
 

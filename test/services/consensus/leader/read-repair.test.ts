@@ -7,7 +7,6 @@ let x: LeaderHarness;
 
 beforeEach(async () => {
   x = new LeaderHarness();
-  x.renew();
   await x.put("k");
   x.said();
   x.sent.length = 0;
@@ -45,6 +44,7 @@ it.each<[string, () => Promise<void>]>([
   expect(puts()).toEqual([["c", 1]]);
   expect(x.said()).toEqual([]);
   x.reply("c", x.last("put").req, { kind: "stored", seq: 1 });
+  await x.clock.settle();
   expect(x.ended).toMatchObject([{ op: "get", code: "ok", version: `${leaderEpoch}.1` }]);
 });
 
@@ -54,7 +54,6 @@ it("answers all the same when a member is away, or cannot be mended", async () =
   await x.clock.settle();
   expect(puts()).toEqual([["b", 1]]);
   x.reply("b", x.last("put").req, { kind: "nack", reason: "storage" });
-  x.renew();
   await x.clock.settle();
   expect(x.said()).toEqual(["get:ok"]);
 });

@@ -7,7 +7,6 @@ import { LeaderHarness } from "../../consensus/leader-harness.ts";
 async function commit(meanwhile: (harness: LeaderHarness) => unknown = () => undefined) {
   const harness = new LeaderHarness();
   const persist = vi.spyOn(harness.storage, "persist");
-  harness.renew();
   const writes = ["a", "b"].map((key) => ({ key, value: Uint8Array.of(1) }));
   harness.submit("commit", "", { value: encodeCommit({ checks: [], writes }) });
   await harness.clock.settle();

@@ -81,7 +81,8 @@ it("settles a lost reply itself, unless its own timeout has ended", async () => 
 });
 
 it("runs again if a killed leader has not applied the commit", async () => {
-  const own = await startTestCluster({ settings: { requestTimeoutMs: 60_000 } });
+  // Without its lease, an isolated leader would refuse the commit, whose receipt expires (R27).
+  const own = await startTestCluster({ settings: { requestTimeoutMs: 60_000, trustLease: true } });
   onTestFinished(own.stop);
   const client = await own.connect();
   const store = client.ensemble("test");
