@@ -1,4 +1,4 @@
-/** Recognizes the messages of the put that an inspector follows. Its replies and its response name no key. */
+/** Recognizes the messages of the put or get that an inspector follows. Its replies and its response name no key. */
 import type { ClientRequest, PeerMessage } from "#protocol/messages";
 import { followedKeyPrefix } from "#protocol/trace";
 
@@ -9,13 +9,13 @@ interface WriteRound {
   readonly key: string;
 }
 
-/** Only the newest such put is remembered. Each `keyOf` method returns undefined for a message of another call. */
+/** Only the newest such call is remembered. Each `keyOf` method returns undefined for a message of another call. */
 export class FollowedPut {
   #request: { readonly client: string; readonly id: number; readonly key: string } | undefined;
   #round: WriteRound | undefined;
 
   keyOfRequest(client: string, { id, op, key }: ClientRequest): string | undefined {
-    if (op !== "put" || !key.startsWith(followedKeyPrefix)) return undefined;
+    if ((op !== "put" && op !== "get") || !key.startsWith(followedKeyPrefix)) return undefined;
     this.#request = { client, id, key };
     return key;
   }

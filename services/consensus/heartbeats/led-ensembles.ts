@@ -43,6 +43,7 @@ export const maxDue = 16;
 
 export class LedEnsembles {
   readonly roundTrip = new ServiceTime();
+  shortestTripMs = Infinity;
   readonly #clock: Clock;
   readonly #buckets = new Buckets();
   readonly #entries = new Map<EnsembleName, LedEnsemble>();
@@ -103,6 +104,7 @@ export class LedEnsembles {
     if (sent === undefined) return [];
     this.#sent.delete(number);
     this.roundTrip.record(sent.now, this.#clock);
+    this.shortestTripMs = Math.min(this.shortestTripMs, this.#clock.now() - sent.now);
     // The lease counts from the time at which the heartbeat was sent (PROTOCOL R19).
     const granted = { number, grant: { sent, leaseMs } };
     if (equal.every((bits) => bits === 255)) {

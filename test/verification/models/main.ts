@@ -10,6 +10,14 @@ import { defaultOptions, explore, type ExploreOptions } from "./elections/explor
 import { describeExploration } from "./elections/report.ts";
 import { describeSearch } from "./search/report.ts";
 import type { SearchProgress, SearchOptions } from "./search/search.ts";
+import {
+  defaultWitnesses,
+  exploreWitnesses,
+  witnessChanges,
+  type WitnessOptions,
+  type WitnessPart,
+  witnessParts,
+} from "./witnesses/witness-model.ts";
 
 const help = `Explores every world of three peers that run the real peer chart, breadth first.
 
@@ -29,6 +37,7 @@ const help = `Explores every world of three peers that run the real peer chart, 
 "run.mjs commits" explores transactions on two keys: see "run.mjs commits --help".
 "run.mjs clock" explores the expiry clock: see "run.mjs clock --help".
 "run.mjs chain" explores the overlapping writes of one key: see "run.mjs chain --help".
+"run.mjs witnesses" explores a get with witnesses: see "run.mjs witnesses --help".
 
 Ends with 0 when nothing was violated (it says whether everything within the bounds was seen), 1 when something was, with
 the shortest way there, 2 when an option is wrong.
@@ -89,6 +98,18 @@ const chainHelp = `Explores every state of one key's chain and a watcher (docs/i
 Parts of the design:
 ${Object.entries(chainParts)
   .map(([part, what]) => `  ${part.padEnd(10)}${what}`)
+  .join("\n")}
+`;
+
+const witnessesHelp = `Explores every state of one witnessed get (docs/internals/decisions/0046-witnesses.md), breadth first.
+
+  --epochs N       leaders, 1 to 6 (${defaultWitnesses.epochs})
+  --change NAME    the change of members: ${Object.keys(witnessChanges).join(", ")} (${defaultWitnesses.change})
+  --without A,B    leave out these parts of the design
+
+Parts of the design:
+${Object.entries(witnessParts)
+  .map(([part, what]) => `  ${part.padEnd(9)}${what}`)
   .join("\n")}
 `;
 
@@ -211,6 +232,20 @@ function parseChain(args: readonly string[]): ChainOptions & SearchOptions {
   return options;
 }
 
+function parseWitnesses(args: readonly string[]): WitnessOptions & SearchOptions {
+  let options = defaultWitnesses;
+  for (let at = 0; at < args.length; at += 2) {
+    const [name = "", value = ""] = args.slice(at);
+    if (name === "--epochs") options = { ...options, epochs: numberOf(name, value, 1, 6) };
+    else if (name === "--change" && Object.hasOwn(witnessChanges, value))
+      options = { ...options, change: value as WitnessOptions["change"] };
+    else if (name === "--without" && value.split(",").every((part) => Object.hasOwn(witnessParts, part)))
+      options = { ...options, without: value.split(",") as WitnessPart[] };
+    else throw new ArgumentError(`no option ${name} ${value}; witnesses --help lists them`);
+  }
+  return options;
+}
+
 /** Seconds between two lines of progress. */
 const progressEveryS = 5;
 
@@ -252,6 +287,13 @@ function run(args: readonly string[]): number {
     const options = parseChain(args.slice(1));
     const result = exploreChain({ ...options, onProgress });
     const bounds = `${options.writes} writes`;
+    return end(describeSearch(bounds, options.without, result, process.uptime() - start), result.violation === null);
+  }
+  if (args[0] === "witnesses") {
+    if (args.includes("--help")) return end(witnessesHelp, true);
+    const options = parseWitnesses(args.slice(1));
+    const result = exploreWitnesses({ ...options, onProgress });
+    const bounds = `epochs to ${options.epochs}, the change ${options.change}`;
     return end(describeSearch(bounds, options.without, result, process.uptime() - start), result.violation === null);
   }
   const options = parseOptions(args);

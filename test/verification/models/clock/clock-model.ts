@@ -8,7 +8,7 @@ import { search, type SearchModel, type SearchOptions, type SearchResult, type V
 
 export const clockParts = {
   quorum: "a leader stamps no entry before a quorum has its own reading",
-  lease: "a leader stamps an entry only under a valid lease",
+  check: "a leader stamps an entry only after a quorum has confirmed that it leads",
   origin: "a leader advances the clock only from the time at which it has read it",
   unstamped: "an entry without a stamp counts from the time at which the leader has read the clock",
 } as const;
@@ -167,12 +167,12 @@ class ClockModel implements SearchModel<string, "early"> {
     return true;
   }
 
-  /** The code behind this is `Expiries.stamp`. An earlier release, and a leader without a lease, write no stamp. */
+  /** The code behind this is `Expiries.stamp`. Where this leader would wait or refuse, an earlier release writes no stamp. */
   #write(world: World, at: 0 | 1, to: number): boolean {
     const leader = world.leaders[at];
     const receivers = membersIn(world, to);
     if (world.age >= 0 || !mayWrite(leader, receivers)) return false;
-    const mayStamp = (leader.stage === 2 || !this.#has("quorum")) && (at === 0 || !this.#has("lease"));
+    const mayStamp = (leader.stage === 2 || !this.#has("quorum")) && (at === 0 || !this.#has("check"));
     for (const member of receivers) member.entry = mayStamp ? leader.reading : unstamped;
     world.age = 0;
     return true;
