@@ -7,7 +7,7 @@ import type { CommandPort } from "#visualizer/server/commands";
 import { type CommandsByName, localCommands, text } from "../inspect/inspector-commands.ts";
 import type { NodeProcesses } from "./node-processes.ts";
 import { wipeObstacle } from "./wipe-obstacle.ts";
-import { followedPutCommand } from "./followed-put.ts";
+import { followedCommands } from "./followed-put.ts";
 
 const sampleKeys = 200;
 const maxAddedNodes = 4;
@@ -24,7 +24,7 @@ function sampleCommands(client: QuorateClient): CommandsByName {
   // The random part keeps a sample from overwriting a user's key.
   const newKey = (): string => `sample/${makeId("s", systemRandom)}`;
   return {
-    "sample.put": followedPutCommand(client),
+    ...followedCommands(client),
     "sample.keys": {
       changes: true,
       args: ["ensemble"],

@@ -312,6 +312,25 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     expect(await faultsOf(page)).toEqual([]);
   });
 
+  it("replays a get with its witness, each message with its subject", async () => {
+    await settled(async () => {
+      await press("Get");
+      expect(await page.locator('[data-replay="put"] .reason').innerText()).toMatch(/witnessed by n\d/);
+    });
+    const [leader] = await attributes('[data-leads="true"]', "data-seat");
+    const [witness] = /n\d(?=\.)/.exec(await page.locator('[data-replay="put"] .reason').innerText()) ?? [];
+    for (const [step, packet, subject] of [
+      ["asks", `get ${leader}`, `client.${leader}.any`],
+      ["asks", `still leader? ${witness}`, `client.${witness}.any`],
+      ["says yes", "yes (client)", "reply.any."],
+    ] as const) {
+      await goToStep(step);
+      await page.locator(`[data-packet="${packet}"]`).focus();
+      await see(".tip", `quorate.demo.${subject}`);
+    }
+    await see('.met[data-votes="2 of 3"]');
+  });
+
   it("reaches 2 of 3 without a follower, and says why a put fails without two", async () => {
     await press("Kill a follower");
     await expectAgreement();

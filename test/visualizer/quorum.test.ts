@@ -65,6 +65,24 @@ it("a put counts each vote once, in the leader's order, and has its quorum at th
 });
 
 it.each([
+  [["n3#2"], "in one round trip, witnessed by n3", ["n1", "n3"], ["n1", "n3"]],
+  [[], "without a witness", ["n1"], undefined],
+])("a get is told by its last attempt, whose witnesses are %j", (witnesses, how, asked, voters) => {
+  const script = new Script();
+  for (const [node, req, named] of [["n1", 8, witnesses] as const, ["n2", 7, ["n1"]] as const]) {
+    script.message(node, "witnesses", { followed: "k", req, witnesses: named, views: [nodes.slice(0, 3)] });
+    script.message(node, "request", { followed: "k", req });
+    script.message(node, "response", { followed: "k", req, code: "absent" });
+  }
+  const marks = putMarks("ok").map((mark) => (mark.put ? { ...mark, put: { ...mark.put, op: "get" as const } } : mark));
+  const [episode] = findEpisodes(script.entries.filter(isMilestone), marks);
+  const scenes = scenesOf(episode!);
+  expect(episode?.sentence).toBe(`A get from demo took 2 ms, ${how}.`);
+  expect(scenes[1]?.messages.flatMap(({ to }) => to)).toEqual(asked);
+  expect(scenes.at(-1)?.tally?.voters).toEqual(voters);
+});
+
+it.each([
   [{ paused: ["n1"], cuts: [["n2"]] }, "n1 is paused and n2 is cut off, so no node has a majority"],
   [{ cuts: [["n1", "n2"]] }, "no room"],
   [{ paused: ["n1"] }, "no room"],

@@ -1,9 +1,10 @@
-/** Makes an episode of each put of the page's button, from the messages that the nodes have traced for it. */
+/** Makes an episode of each put and get of the page's buttons, from the messages that the nodes have traced for it. */
 import { nodeOf } from "#protocol/identifiers";
 import { areConnected, faultsText, isRunning, listText } from "../cluster/faults.ts";
 import type { LogEntry, PutOutcome, TimelineMark } from "../history/stream.ts";
 import { type Circumstances, circumstancesAt } from "./circumstances.ts";
 import { type Episode, spanText, textsIn } from "./episode.ts";
+import { getSentence, stepsOfGet } from "./get-episode.ts";
 import { tallyOf, viewsIn } from "./tally.ts";
 
 const maxPuts = 5;
@@ -15,14 +16,20 @@ export function putEpisodes(
 ): Episode[] {
   const noted = marks.flatMap((mark) => (mark.put === undefined ? [] : [{ mark, put: mark.put }]));
   return noted.slice(-maxPuts).flatMap(({ mark, put }): Episode[] => {
-    const steps = lastAttempt(messages.filter(({ record }) => record.data["followed"] === put.key));
-    const round = steps.find(({ record }) => record.event === "replicate");
+    const own = messages.filter(({ record }) => record.data["followed"] === put.key);
+    const isGet = put.op === "get";
+    const steps = !isGet ? lastAttempt(own) : put.code === "ok" ? stepsOfGet(own) : [];
+    const round = steps.find(({ record }) => record.event === (isGet ? "witnesses" : "replicate"));
     const views = round === undefined ? [membersOf(put.ensemble)] : viewsIn(round.record.data["views"]);
     const end = outcomeEntry(mark, put, views);
     if (put.code !== "ok") {
       const reason = failureReason(put, views[0] ?? [], round?.record.node, circumstancesAt(marks, mark.serial));
-      const title = `A put to ${put.ensemble} ${put.code === "UNKNOWN_OUTCOME" ? "was not confirmed" : "failed"}`;
+      const title = `A ${isGet ? "get from" : "put to"} ${put.ensemble} ${put.code === "UNKNOWN_OUTCOME" ? "was not confirmed" : "failed"}`;
       return [{ kind: "put", end, steps, title, sentence: `${title}: ${reason}.`, put: { ...put, reason } }];
+    }
+    if (isGet) {
+      const [title, sentence] = [`A get from ${put.ensemble}`, getSentence(put.ensemble, put.tookMs, steps)];
+      return round === undefined ? [] : [{ kind: "put", end, steps, title, sentence, put: { ...put, reason: "" } }];
     }
     const response = steps.findIndex(({ record }) => record.event === "response" && record.data["code"] === "ok");
     const tally = tallyOf(views, steps.slice(0, response).flatMap(voterIn), "");

@@ -30,7 +30,7 @@ export function putScenes({ steps, end }: Episode, put: NonNullable<Episode["put
     else if (event === "response") add(step, response(step), at);
     else add(step, vote(step, tallyAt(at), tallyAt(at + 1)), at + 1);
   }
-  if (own.length === 0) add(end, search, 0);
+  if (own.length === 0 && put.op !== "get") add(end, search, 0);
   if (put.code !== "ok") add(end, failure(put), own.length);
   return scenes;
 }
@@ -97,8 +97,13 @@ function response({ record: { node, data } }: LogEntry): Telling {
   };
 }
 
-function failure({ code, reason, tookMs }: NonNullable<Episode["put"]>): Telling {
-  const effect = code === "UNKNOWN_OUTCOME" ? "The write may still take effect." : "Nothing was written.";
+function failure({ op, code, reason, tookMs }: NonNullable<Episode["put"]>): Telling {
+  const effect =
+    op === "get"
+      ? "It takes no value that a majority has not confirmed."
+      : code === "UNKNOWN_OUTCOME"
+        ? "The write may still take effect."
+        : "Nothing was written.";
   return {
     heading: `The client gets ${code}`,
     text: `The client gives up after ${spanText(tookMs)}: ${reason}. ${effect}`,

@@ -8,12 +8,14 @@ import { placeOf } from "../history/active-state.ts";
 import type { ActorNow, LogEntry } from "../history/stream.ts";
 import { beatsOf } from "./beats.ts";
 import { copiedKeys, type Episode, textsIn } from "./episode.ts";
+import { getScenes } from "./get-episode.ts";
 import { putScenes } from "./put-scenes.ts";
 import { tallyAfter } from "./tally.ts";
 import type { Scene, StepMessage } from "./scene.ts";
 
 export function scenesOf(episode: Episode): Scene[] {
   const { kind, steps: records, formerLeader, put } = episode;
+  if (put?.op === "get" && put.code === "ok") return getScenes(episode);
   if (put !== undefined) return putScenes(episode, put);
   // The nodes' clocks decide only where no message does, and within a millisecond the order of arrival.
   const ordered =

@@ -50,8 +50,10 @@ export interface GapEntry extends EntryBase {
   readonly gap: Gap;
 }
 
-/** How the put of the page's button has ended for its client. */
+/** How the put or get of a button of the page has ended for its client. */
 export interface PutOutcome {
+  /** A put has none. */
+  readonly op?: "get";
   readonly ensemble: string;
   readonly key: string;
   /** `ok`, or the code of the error. */

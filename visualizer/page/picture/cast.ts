@@ -138,7 +138,7 @@ function sceneCast(episode: Episode, { steps: acting, actors, messages, tally, f
 
 /** Returns the node that leads throughout an episode, if its steps name one. */
 function leaderIn({ kind, steps, end }: Episode): string | undefined {
-  if (kind === "put") return steps.find(({ record }) => record.event === "replicate")?.record.node;
+  if (kind === "put") return steps.find(({ record }) => ["replicate", "witnesses"].includes(record.event))?.record.node;
   return kind === "return" ? textsIn([end.record.context["leader"]]).map(nodeOf)[0] : undefined;
 }
 

@@ -66,7 +66,7 @@ export function LiveTraffic({ hub, seats }: Readonly<{ hub: Point; seats: Readon
     const started = new Map<string, Dot>();
     const news = entries.slice(entries.findLastIndex(({ serial }) => serial <= seen.current) + 1);
     for (const hop of news.flatMap((entry) => traffic.take(entry, scope))) {
-      if (hop.kind === "request") lastCall.value = hop.label;
+      if (hop.kind === "request" && hop.label !== "witness") lastCall.value = hop.label;
       const link = `${hop.kind} ${hop.from} ${hop.to}`;
       // The entries that were there at the start are history.
       if (seen.current === 0 || started.has(link) || now < (dots.value.get(link)?.freeAtMs ?? 0)) continue;

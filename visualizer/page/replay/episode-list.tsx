@@ -68,7 +68,7 @@ function Item({ episode }: { readonly episode: Episode }) {
         <span class="hint">
           {clockText(end.time).slice(-8)}
           <br />
-          {kind === "put" ? kind : end.record.machine}
+          {kind === "put" ? (episode.put?.op ?? kind) : end.record.machine}
         </span>
       </button>
     </li>
