@@ -19,7 +19,7 @@ addEventListener("keydown", (event) => {
   const stops = [...list.querySelectorAll<HTMLElement>("button, summary, [tabindex='0']")];
   const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   // The browser then moves on from the end of the list.
-  if (event.key === "Tab") stops.at(event.shiftKey ? 0 : -1)?.focus({ preventScroll: true });
+  if (event.key === "Tab" && event.target !== list) stops.at(event.shiftKey ? 0 : -1)?.focus({ preventScroll: true });
   if (step === undefined) return;
   event.preventDefault();
   stops[stops.indexOf(event.target as HTMLElement) + step]?.focus();
