@@ -74,3 +74,9 @@ it("a backup and its restore keep the expiry, and the amounts of the once keys",
   await target.cluster.advance(0.2 * hour);
   expect(await counter.get()).toBe(0);
 });
+
+it("concurrent additions to an expiring counter all count", async () => {
+  const { store } = await open();
+  const counts = await Promise.all(ids.map(() => store.counter("hits").add(5, { ttlMs: hour })));
+  expect(counts.toSorted((a, b) => a - b)).toEqual(totals);
+});
