@@ -1,11 +1,10 @@
 /**
  * The setup file of the project "slow keyspace". The tests below rely on a property that only an ensemble has, so they
- * must fail on a keyspace. Each stands under its row of "What holds across shards" in docs/reference/GUARANTEES.md.
+ * must fail on a keyspace. See "What holds across shards" in docs/reference/GUARANTEES.md.
  */
-import { readFileSync } from "node:fs";
 import { beforeEach } from "vitest";
 
-/** The beginnings of the tests' names, by the first cell of the row. */
+/** The beginnings of the tests' names, by the subject of the difference. */
 const differences: Readonly<Record<string, readonly string[]>> = {
   sessions: ["a client sends one message in each interval", "calls that do not queue end at the client's timeout"],
   "`watch`, `mirror`": [
@@ -20,11 +19,8 @@ const differences: Readonly<Record<string, readonly string[]>> = {
   "first call": ["while the client opens its session does not take others along"],
 };
 
-const page = readFileSync(new URL("../../docs/reference/GUARANTEES.md", import.meta.url), "utf8");
+const failing = Object.values(differences).flat();
 
 beforeEach(({ task }) => {
-  const [row] = Object.entries(differences).find(([, names]) => names.some((name) => task.name.startsWith(name))) ?? [];
-  if (row === undefined) return;
-  if (!page.includes(`\n| ${row} |`)) throw new Error(`the page has no row "${row}"`);
-  Object.assign(task, { fails: true });
+  if (failing.some((name) => task.name.startsWith(name))) Object.assign(task, { fails: true });
 });

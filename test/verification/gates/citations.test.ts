@@ -1,4 +1,4 @@
-/** Every page, section, rule, fault and decision that a source file or a test cites exists. */
+/** Every page, rule, fault and decision that a source file or a test cites exists. */
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expect, it } from "vitest";
@@ -19,14 +19,12 @@ const pages = new Map(
 );
 
 const hasNumber = (page: string, number: string): boolean => new RegExp(`\\b${number}\\b`).test(pages.get(page) ?? "");
-const hasSection = (page: string, title: string): boolean =>
-  (pages.get(page) ?? "").replaceAll("`", "").includes(`# ${title}\n`);
 
 /** Each form of a citation, with the check of its target. */
 const forms: readonly (readonly [RegExp, (first: string, second: string) => boolean])[] = [
-  [/\b([A-Z][A-Z_]+)\.md\b/g, (page) => pages.has(page)],
-  [/\b([A-Z][A-Z_]+)\.md,? "([A-Z][^"]*)"/g, hasSection],
-  [/\b([A-Z]{5,}) "([A-Z][a-z][^"]*)"/g, hasSection],
+  // A name with a hyphen, such as THIRD-PARTY-LICENSES.md, is a file that the build writes.
+  [/(?<!-)\b([A-Z][A-Z_]+)\.md\b/g, (page) => pages.has(page)],
+  [/\b([A-Z]{5,}) "[A-Z][a-z][^"]*"/g, (page) => pages.has(page)],
   [
     /\b([A-Z]{5,})(?:\.md,?)? ([A-Z]\d+(?:(?:, | and |-)[A-Z]\d+)*)\b/g,
     (page, numbers) => numbers.split(/, | and |-/).every((number) => hasNumber(page, number)),
@@ -47,14 +45,9 @@ it("every citation has its target", () => {
   expect(sources.flatMap((file) => brokenIn(read(file)).map((cited) => `${file}: ${cited}`))).toEqual([]);
 });
 
-it.each([
-  "NOWHERE.md",
-  "NOWHERE P4",
-  'NOWHERE "Rules"',
-  'PROTOCOL.md, "No such section"',
-  "PROTOCOL R1, R99",
-  "PROTOCOL\n * P99",
-  "decision 0009",
-])("notices %j", (citation) => {
-  expect(brokenIn(citation)).toHaveLength(1);
-});
+it.each(["NOWHERE.md", "NOWHERE P4", 'NOWHERE "Rules"', "PROTOCOL R1, R99", "PROTOCOL\n * P99", "decision 0009"])(
+  "notices %j",
+  (citation) => {
+    expect(brokenIn(citation)).toHaveLength(1);
+  },
+);

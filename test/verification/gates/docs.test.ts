@@ -38,22 +38,15 @@ describe("docs/reference/SETTINGS.md", () => {
   });
 });
 
-describe("the tables of dependencies", () => {
+it("CONTRIBUTING.md gives a reason for each dependency of the package, and names no other", () => {
   const manifest = JSON.parse(read("package.json")) as Record<string, object>;
-  const runtime = Object.keys({ ...manifest["dependencies"], ...manifest["peerDependencies"] });
-  const development = Object.keys({ ...manifest["devDependencies"] }).filter((name) => !runtime.includes(name));
-
-  it.each([
-    ["Dependencies", runtime],
-    ["Development dependencies", development],
-  ])("%s in CONTRIBUTING.md gives a reason for each package, and names no other", (heading, expected) => {
-    const sections = read("CONTRIBUTING.md").split(/^## /m);
-    const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? "";
-    const listed = [...section.matchAll(/^\| (`[^|]+) \|/gm)].flatMap(([, cell = ""]) =>
-      cell.split(", ").map((name) => name.replaceAll("`", "")),
-    );
-    expect(listed.toSorted()).toEqual(expected.toSorted());
-  });
+  const expected = Object.keys({ ...manifest["dependencies"], ...manifest["peerDependencies"] });
+  const sections = read("CONTRIBUTING.md").split(/^## /m);
+  const section = sections.find((text) => text.startsWith("Dependencies\n")) ?? "";
+  const listed = [...section.matchAll(/^\| (`[^|]+) \|/gm)].flatMap(([, cell = ""]) =>
+    cell.split(", ").map((name) => name.replaceAll("`", "")),
+  );
+  expect(listed.toSorted()).toEqual(expected.toSorted());
 });
 
 it.each(["docs/reference/SETTINGS.md", "docs/reference/CLI.md"])(

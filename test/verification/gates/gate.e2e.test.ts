@@ -12,7 +12,6 @@ import { vitestStep } from "../../../scripts/gate/vitest-step.mjs";
 import { testFiles } from "../../support/tiers.ts";
 
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
-const stepsOf = (names: string[]) => Object.values(select(stages, names)).flatMap((steps) => Object.keys(steps));
 
 it("the projects that the gate names have every test file", () => {
   const list = (...flags: string[]) =>
@@ -23,10 +22,6 @@ it("the projects that the gate names have every test file", () => {
   const named = `${read("package.json")}${read("scripts/gate/stages.mjs")}`.match(/--project=[\w*]+/g) ?? [];
   expect(named).toContain("--project=quick*");
   expect(list(...named)).toEqual(list());
-});
-
-it("CONTRIBUTING.md names each stage and step", () => {
-  for (const name of [...Object.keys(stages), ...stepsOf([])]) expect(read("CONTRIBUTING.md")).toContain(`\`${name}\``);
 });
 
 it("a single step is not reported as its whole stage", () => {

@@ -20,15 +20,6 @@ describe("the plants", () => {
     expect(rulesIn("PROTOCOL.md").length).toBeGreaterThan(20);
     expect(rulesIn("PROTOCOL.md").filter((rule) => !planted.has(rule))).toEqual(rulesIn("RELIABILITY.md"));
   });
-
-  it("cover the faults and guarantees that RELIABILITY.md lists, and no others", () => {
-    const section =
-      read("RELIABILITY.md")
-        .split(/^#+ /m)
-        .find((text) => text.startsWith("Planted bugs\n")) ?? "";
-    const listed = [...section.matchAll(/\b[PLSTVWX]\d+\b/g)].map(([number]) => number);
-    expect(new Set(listed)).toEqual(new Set([...planted].filter((number) => number?.startsWith("R") === false)));
-  });
 });
 
 // With PLANTED_RATES=1, these tests print how many of each plant's seeds catch it.

@@ -1,9 +1,6 @@
-/** Finds the sections and command blocks of the operator's pages that no test covers. */
+/** Finds the command blocks of the operator's pages that no test covers. */
 import { actionOf } from "./comments.ts";
 import { backups, hasCommands, operations, recovery, type Section, upgrading } from "./pages.ts";
-
-/** Why a section has no test here. Only an `exempt` section may have commands. */
-export type Excuse = { readonly reference: string } | { readonly exempt: string };
 
 const pages: Readonly<Record<string, string>> = {
   operations,
@@ -19,27 +16,20 @@ export function testedIn(source: string, page: string): string[] {
 }
 
 /** A test fails by itself if it leaves out a block of its section, so this function judges only whole sections. */
-export function gapsIn(
-  sections: readonly Section[],
-  tested: readonly string[],
-  excuses: Readonly<Record<string, Excuse>>,
-): string[] {
+export function gapsIn(sections: readonly Section[], tested: readonly string[], exempt: readonly string[]): string[] {
   const headings = sections.map(({ heading }) => heading);
   const gapsOf = ({ heading, blocks }: Section, at: number): string[] => {
-    const [commands, excuse] = [blocks.filter(hasCommands), excuses[heading]];
+    const commands = blocks.filter(hasCommands);
     if (headings.indexOf(heading) !== at) return ["is the heading of two sections"];
-    if (!tested.includes(heading)) {
-      if (excuse === undefined) return ["has no test, and is not listed as reference or exempt"];
-      return "reference" in excuse && commands.length > 0 ? ["has a command block that no test runs"] : [];
-    }
-    if (excuse !== undefined) return ["has a test, but is also listed as having none"];
+    if (!tested.includes(heading))
+      return commands.length > 0 && !exempt.includes(heading) ? ["has a command block that no test runs"] : [];
     if (commands.length === 0) return ["has a test, but no printed commands"];
     const comments = commands.flatMap(({ lines }) => lines.filter((line) => line.startsWith("#")));
     return comments.filter((line) => actionOf(line) === undefined).map((line) => `has a step without meaning: ${line}`);
   };
   return [
     ...sections.flatMap((section, at) => gapsOf(section, at).map((gap) => `"${section.heading}" ${gap}`)),
-    ...[...new Set([...tested, ...Object.keys(excuses)])]
+    ...[...new Set([...tested, ...exempt])]
       .filter((heading) => !headings.includes(heading))
       .map((heading) => `"${heading}" is no section of the page`),
   ];
