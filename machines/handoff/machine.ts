@@ -1,6 +1,6 @@
 /**
  * A handoff gives another node all entries that this node stores and the other one owns. It returns a fallback's data, moves data to a new owner,
- * refills a lost disk, and is the anti-entropy between replicas (decision 0033). Source: riak_core's handoff.
+ * refills a lost disk, and is the anti-entropy between replicas (RING_DESIGN.md). Source: riak_core's handoff.
  *
  * There is one actor for each other node. It keeps nothing on disk: after a crash of either side, the comparison skips what has arrived.
  */

@@ -119,7 +119,7 @@ export interface ClusterRing extends Ring {
   readonly spacing: number;
   /**
    * The owners in the last ring that had all data, while it moves to `owners`. Requests need a quorum in both rings
-   * (decision 0033).
+   * (RING_DESIGN.md).
    */
   readonly former?: readonly NodeName[] | undefined;
 }

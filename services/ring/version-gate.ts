@@ -1,7 +1,7 @@
 /**
  * Lets a vnode execute only commands from coordinators that know the same ring. So once a node has begun to hand its
  * data to new owners, every write that it acknowledges goes to them too, and a node never takes a write for a
- * fallback's when it is the key's new owner (decision 0033).
+ * fallback's when it is the key's new owner (RING_DESIGN.md).
  */
 import type { VnodeCommand } from "#protocol/ring/ring-messages";
 

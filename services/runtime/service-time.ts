@@ -1,7 +1,7 @@
 /**
  * Decides when a call has waited too long to finish in time. Under overload, a FIFO queue would start each call just
  * before its deadline, so all work would go to callers that have given up. Clients and leaders therefore refuse such
- * calls, each in its own queues. See decision 0042.
+ * calls, each in its own queues. See decision 0044.
  */
 
 /** A call keeps this share of its time in reserve, up to `maxReserveMs`, for delays that the queue does not see. */

@@ -1,5 +1,5 @@
 /**
- * A leader's defence against overload (decision 0042). It refuses the waiting requests that can no longer finish in
+ * A leader's defence against overload (decision 0044). It refuses the waiting requests that can no longer finish in
  * time. Only a request without a ballot is refused (PROTOCOL R8).
  */
 import type { Clock, TimerHandle } from "#protocol/ports";

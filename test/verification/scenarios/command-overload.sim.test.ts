@@ -1,4 +1,4 @@
-/** A client does not take the calls in a full link for calls whose handlers wait: decision 0042. */
+/** A client does not take the calls in a full link for calls whose handlers wait: decision 0044. */
 import { expect, test } from "vitest";
 import { beginDistant, narrow, openLoop } from "./distant.ts";
 

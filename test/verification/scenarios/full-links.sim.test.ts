@@ -1,4 +1,4 @@
-/** A full link slows calls down and deposes no leader, but it does not hide a failure either: decision 0041. */
+/** A full link slows calls down and deposes no leader, but it does not hide a failure either: decision 0044. */
 import { expect, test, vi } from "vitest";
 import { hungAfterMs } from "#services/runtime/disk-watch";
 import { SimulatedBus } from "#simulation/network";

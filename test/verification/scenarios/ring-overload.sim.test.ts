@@ -1,4 +1,4 @@
-/** An overloaded ring serves what its links can carry, and refuses the rest: decision 0042. */
+/** An overloaded ring serves what its links can carry, and refuses the rest: decision 0044. */
 import { expect, test } from "vitest";
 import { beginDistant, loop, narrow, openLoop } from "./distant.ts";
 

@@ -1,4 +1,4 @@
-/** The ring's background work on one node: when it starts, what it answers, and what it reports (decision 0033). */
+/** The ring's background work on one node: when it starts, what it answers, and what it reports (RING_DESIGN.md). */
 import { describe, expect, it, vi } from "vitest";
 import { InvariantError } from "#common/errors";
 import type { RingQuestion, RingVerdict } from "#protocol/ring/ring-transfer";

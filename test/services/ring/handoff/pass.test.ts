@@ -1,4 +1,4 @@
-/** One pass gives the other node all that it owns and lacks, in bounded messages, and sends nothing else (decision 0033). */
+/** One pass gives the other node all that it owns and lacks, in bounded messages, and sends nothing else (RING_DESIGN.md). */
 import { describe, expect, it, vi } from "vitest";
 import { maxPageBytes } from "#protocol/ring/vnode-store";
 import { changedRanges, nothingAcknowledged, Pass, type Step } from "#services/ring/handoff/pass";

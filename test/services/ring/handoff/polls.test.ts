@@ -1,4 +1,4 @@
-/** When a node stops waiting for the others: after a loss of its data, and at the end of a move (decision 0033). */
+/** When a node stops waiting for the others: after a loss of its data, and at the end of a move (RING_DESIGN.md). */
 import { describe, expect, it } from "vitest";
 import type { Ballot } from "#protocol/consensus/ballot";
 import { awaitMove, refill } from "#services/ring/handoff/polls";

@@ -1,4 +1,4 @@
-/** A tombstone is removed only after every node has replaced its older copies by it (decision 0033). */
+/** A tombstone is removed only after every node has replaced its older copies by it (RING_DESIGN.md). */
 import { describe, expect, it, vi } from "vitest";
 import { reapForever } from "#services/ring/handoff/reaper";
 import { keyIn, keysBetween, keysIn, OneNode, rangeSegments, viewOf } from "./one-node.ts";

@@ -1,4 +1,4 @@
-/** What the receiver of a handoff stores, and what it answers (decision 0033). */
+/** What the receiver of a handoff stores, and what it answers (RING_DESIGN.md). */
 import { expect, it } from "vitest";
 import { applyQuestion } from "#services/ring/handoff/receive";
 import type { DiskSpace } from "#services/storage/space/disk-space";

@@ -1,4 +1,4 @@
-/** A node deletes a copy only when it does not own it, and every owner has acknowledged it (decision 0033). */
+/** A node deletes a copy only when it does not own it, and every owner has acknowledged it (RING_DESIGN.md). */
 import { describe, expect, it } from "vitest";
 import { release } from "#services/ring/handoff/release";
 import { entryOf, keyIn, keysBetween, keysIn, OneNode, viewOf } from "./one-node.ts";
