@@ -38,7 +38,6 @@ const setupRules = {
   disk: object,
   hasDrills: flag,
   hasAccessRules: flag,
-  isFixed: flag,
   hasRing: flag,
   checksReplicas: flag,
   variesStores: flag,

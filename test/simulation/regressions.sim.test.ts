@@ -133,7 +133,7 @@ describe("R22: a leader is about to leave the members to another node alone", ()
     script.lose({ from: [first], to: [last], holding: isReply("exchanging") });
     const changes = [first, other].map((peer) => ({ op: "remove", peer }) as const);
     s.cluster.updateMembers(first, changes, () => undefined);
-    await s.until("both views count", () => s.cluster.node(first)?.status().peers[0]?.views.length === 2);
+    await s.until("both views count", () => s.peerOn(first)?.views.length === 2);
     await s.wait(200);
     for (const name of [other, last, bob.client.name]) script.cut(first, name);
     for (const name of [other, last]) script.cut(alice.client.name, name);

@@ -47,7 +47,7 @@ it.each(byName)("%s runs clean", { timeout: 600_000 }, async (_, theme) => {
 });
 
 /** Found by seeds 8110128 and 8110359: a node that was started with an empty directory went on as a new member, and had forgotten its promises. */
-it("fixed members never get another directory", () => {
+it("without an operator, no node gets another directory", () => {
   const theme = profiles.find(({ name }) => name === "losses");
   const plans = Array.from({ length: 20 }, (_, seed) =>
     planOf({ seed, nodes: 3, fixed: true, ...(theme && { theme }) }),

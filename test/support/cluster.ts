@@ -76,7 +76,7 @@ export class ProcessCluster {
   readonly #running = new Map<string, Running>();
   readonly #clients: QuorateClient[] = [];
 
-  /** Whether nodes enter the cluster by themselves, instead of holding an ensemble of fixed members. */
+  /** Whether nodes get `--members`, in place of `--ensemble`. */
   readonly #isFormed: boolean;
 
   private constructor(nodes: readonly string[], directory: string, port: number, isFormed: boolean) {

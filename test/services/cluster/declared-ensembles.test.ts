@@ -7,7 +7,7 @@ import { demo, fixedCopies, recordWith, store, three } from "./fixed-directories
 import { endOf, membership } from "./manager/formed.ts";
 
 function declaring(declared = demo, options: ClusterOptions = {}, names = three): TestCluster {
-  const cluster = new TestCluster(names, { ensembles: [], ...options });
+  const cluster = new TestCluster(names, options);
   cluster.declared = declared;
   return cluster;
 }

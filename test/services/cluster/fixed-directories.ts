@@ -11,8 +11,7 @@ export const demo = { demo: { members: three } };
 
 /** Returns what each member of `demo` has stored after `k` was set to "old", and then to "new" without `lagging`. */
 export async function fixedCopies(lagging: NodeName, seed = 7): Promise<ReadonlyMap<NodeName, WriteBatch>> {
-  const donor = new TestCluster(three, { ensembles: [], seed });
-  donor.declared = demo;
+  const donor = new TestCluster(three, { seed });
   const copies = new Map<NodeName, WriteBatch>();
   const has = (name: NodeName, text: string): boolean => {
     const read = donor.member(name).storage.read("demo", "k");

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import type { Message } from "#protocol/messages";
 import { startRing } from "../ring/ring-cluster.ts";
-import { TestCluster } from "./cluster.ts";
+import { peerOf, TestCluster } from "./cluster.ts";
 
 const value = new Uint8Array(500_000);
 const mebibyte = 1024 * 1024;
@@ -85,10 +85,10 @@ it("a leader keeps its office while replies to it wait behind the requests of cl
   const leader = await cluster.serving();
   const store = cluster.client().ensemble("demo");
   await cluster.result(times(8, (n) => store.put(`k${n}`, value)));
-  const { epoch } = leader.node.status().peers[0]!;
+  const { epoch } = peerOf(leader)!;
   cluster.meddle = (_from, channel) => [channel.kind === "peer" && channel.node === leader.name ? 1000 : 0];
   await cluster.result(times(8, (n) => store.put(`k${n}`, value)));
-  expect(leader.node.status().peers[0]).toMatchObject({ epoch, serving: true });
+  expect(peerOf(leader)).toMatchObject({ epoch, serving: true });
 });
 
 it("a client sends large values to the ring in parts", async () => {

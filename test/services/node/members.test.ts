@@ -1,10 +1,9 @@
 /** Members change by message, and nodes start and stop their peers. Source: PROTOCOL P12, P13; riak_ensemble "Manager". */
 import { describe, expect, it } from "vitest";
-import { textOf, TestCluster, type ClusterOptions } from "./cluster.ts";
+import { textOf, TestCluster } from "./cluster.ts";
 
 const names = ["n1", "n2", "n3", "n4"];
-const begin = (options: ClusterOptions = {}): TestCluster =>
-  new TestCluster(names, { members: ["n1", "n2", "n3"], ...options });
+const begin = (): TestCluster => new TestCluster(names, { members: ["n1", "n2", "n3"] });
 const add = (peer: string) => ({ op: "add" as const, peer });
 const remove = (peer: string) => ({ op: "remove" as const, peer });
 
@@ -24,7 +23,7 @@ describe("an operator's message", () => {
   });
 
   it("is answered with who leads, or why it cannot be, in codes", async () => {
-    const cluster = begin({ knowsNode: (node) => node !== "n9" });
+    const cluster = begin();
     cluster.start();
     const leader = await cluster.serving();
     const follower = cluster.member(["n1", "n2", "n3"].find((name) => name !== leader.name) ?? "");
@@ -76,31 +75,5 @@ describe("a node", () => {
     await cluster.clock.advance(1000);
     expect(cluster.states()[gone]).toBe("none");
     expect(cluster.states()["n4"]).toMatch(/following|leading/);
-  });
-
-  it("starts and stops peers as it is told, once each, and a stopped one at once", async () => {
-    const cluster = begin();
-    cluster.start();
-    await cluster.serving();
-    const { node } = cluster.member("n4");
-    const wanted = { peer: "n4", members: [] };
-    node.want("demo", wanted, "start");
-    node.want("demo", wanted, "start");
-    await cluster.until(() => cluster.states()["n4"] === "pending");
-    node.want("demo", { peer: "n4#2", members: [] }, "stop");
-    expect(cluster.states()["n4"]).toBe("pending");
-    node.want("demo", wanted, "stop");
-    expect(cluster.states()["n4"]).toBe("none");
-    node.want("demo", wanted, "start");
-    await cluster.clock.advance(100);
-    expect(cluster.states()["n4"]).toBe("pending");
-  });
-
-  it("told before its store is open, starts the peer when it is", async () => {
-    const cluster = begin();
-    const { node } = cluster.make("n4");
-    node.want("demo", { peer: "n4", members: [] }, "start");
-    void node.start();
-    await cluster.until(() => cluster.states()["n4"] === "pending");
   });
 });

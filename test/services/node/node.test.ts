@@ -1,6 +1,6 @@
 /** Whole nodes: supervision, sizes, repeated frames, starting and stopping. Source: PROTOCOL P17, P20. */
 import { describe, expect, it } from "vitest";
-import { TestCluster, textOf } from "./cluster.ts";
+import { peerOf, TestCluster, textOf } from "./cluster.ts";
 
 const three = ["n1", "n2", "n3"];
 
@@ -109,8 +109,8 @@ describe("supervision", () => {
     expect(crashed).toHaveLength(1);
     const name = crashed[0]?.includes("demo/") ? "demo" : "other";
     expect(member.node.status().peers.map(({ ensemble }) => ensemble)).not.toContain(name);
-    expect(member.node.status().peers).toHaveLength(1);
-    await cluster.until(() => member.node.status().peers.length === 2);
+    expect(member.node.status().peers).toHaveLength(2);
+    await cluster.until(() => member.node.status().peers.length === 3);
     await cluster.serving(name);
     expect((await cluster.put("k", "v", { ensemble: name })).code).toBe("ok");
     if (name === "demo") expect(epochs()).toEqual(before);
@@ -126,9 +126,9 @@ describe("supervision", () => {
     cluster.send(leader, cluster.frame(leader, { op: "get" }));
     await cluster.clock.advance(50);
     expect(leader.logs.some((line) => line.includes("demo/") && line.includes("planted"))).toBe(true);
-    expect(leader.node.status().peers.map(({ ensemble }) => ensemble)).toEqual(["other"]);
+    expect(leader.node.status().peers.map(({ ensemble }) => ensemble)).toEqual(["other", "root"]);
     expect(textOf(await cluster.request({ op: "get" }))).toBe("v");
-    await cluster.until(() => leader.node.status().peers.length === 2);
+    await cluster.until(() => leader.node.status().peers.length === 3);
   });
 
   it("a peer that starts again knows the promise that the crashed one left in the outbox (R7, R15)", async () => {
@@ -150,7 +150,7 @@ describe("supervision", () => {
     await cluster.clock.advance(20);
     ask(600);
     await cluster.clock.advance(20);
-    const peer = () => follower.node.status().peers[0];
+    const peer = () => peerOf(follower);
     expect(peer()?.epoch).toBe(600);
     follower.clock.wallError = new Error("planted");
     const planted = () => follower.logs.filter((line) => line.includes("planted"));
@@ -177,7 +177,7 @@ describe("sizes", () => {
     cluster.kill(fresh);
     cluster.disks.delete(fresh);
     const [member] = cluster.start([fresh]);
-    await cluster.until(() => member?.node.status().peers[0]?.state === "following", 20_000);
+    await cluster.until(() => peerOf(member)?.state === "following", 20_000);
     for (const key of ["k", "later"])
       await cluster.until(() => member?.storage.read("demo", key).kind === "found", 20_000);
     expect(
@@ -189,6 +189,8 @@ describe("sizes", () => {
     const cluster = new TestCluster(three, { settings: { maxValueBytes: 2 ** 30 } });
     cluster.start();
     await cluster.serving();
+    await cluster.clock.advance(3000);
+    cluster.counts.clear();
     const most = 8 * 1024 * 1024 - 64 * 1024;
     const put = (bytes: number) => cluster.request({ op: "put", key: "k".repeat(1000), value: new Uint8Array(bytes) });
     expect(await put(most + 1)).toMatchObject({ code: "INVALID_ARGUMENT" });
@@ -219,7 +221,7 @@ describe("sizes", () => {
     cluster.disks.delete(follower);
     cluster.network.maxFrameBytes = 16_384;
     const [fresh] = cluster.start([follower]);
-    await cluster.until(() => fresh?.node.status().peers[0]?.state === "following");
+    await cluster.until(() => peerOf(fresh)?.state === "following");
     const isThere = (index: number) => fresh?.storage.read("demo", key(index)).kind === "found";
     await cluster.until(() => Array.from({ length: 60 }, (_, index) => index).every(isThere));
     expect(
@@ -249,7 +251,7 @@ describe("repeated frames (P20)", () => {
     const cluster = new TestCluster(three);
     cluster.start();
     const leader = await cluster.serving();
-    const epoch = leader.node.status().peers[0]?.epoch ?? 0;
+    const epoch = peerOf(leader)?.epoch ?? 0;
     expect(await cluster.put("k", "v", { boot: "earlier" })).toMatchObject({ code: "UNKNOWN_OUTCOME" });
     expect(await cluster.put("k", "v", { epoch: epoch - 1 })).toMatchObject({ code: "redirect" });
     expect(await cluster.request({ op: "get" })).toMatchObject({ code: "absent" });
@@ -293,10 +295,14 @@ describe("starting and stopping", () => {
 });
 
 describe("waiting", () => {
-  it("an untrusted peer beside a dead one tries again at its pace, not at the network's", async () => {
+  it("an empty member beside a dead one tries again at its pace, not at the network's", async () => {
     const cluster = new TestCluster(three);
-    cluster.start(["n1", "n2"]);
-    await cluster.clock.advance(500);
+    cluster.start();
+    await cluster.put();
+    for (const name of ["n2", "n3"]) cluster.kill(name);
+    cluster.disks.delete("n2");
+    cluster.start(["n2"]);
+    await cluster.clock.advance(2000);
     cluster.counts.clear();
     await cluster.clock.advance(10_000);
     const sent = [...cluster.counts.values()].reduce((sum, count) => sum + count, 0);

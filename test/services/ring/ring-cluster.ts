@@ -18,6 +18,8 @@ export async function startRing(names: readonly NodeName[], options: RingCluster
   };
   const cluster = new TestCluster(names, { ...options, vnodes, stepMs: 1 });
   await startNodes(cluster, ...names);
+  const isReady = (name: NodeName): boolean => cluster.member(name).node.status().problems.length === 0;
+  if (Object.keys(cluster.declared).length > 0) await cluster.until(() => names.every(isReady));
   return cluster;
 }
 

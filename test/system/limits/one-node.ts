@@ -7,15 +7,12 @@ import { type RingClusterOptions, startRing } from "../../services/ring/ring-clu
 
 export const times = <T>(length: number, make: (n: number) => T): T[] => Array.from({ length }, (_, n) => make(n));
 
-/** With the option `ensembles`, they have fixed members, and there is no cluster. */
 export async function oneNode(options: RingClusterOptions = {}) {
   // An import takes real time, in which virtual time would run out.
   await Promise.all([loadLocks(), loadTransactions()]);
-  const formed = options.ensembles === undefined ? { ensembles: [], first: ["n1"] } : {};
-  const cluster = await startRing(["n1"], { ...formed, ...options });
+  const cluster = await startRing(["n1"], options);
   const client = cluster.client("app", { maxValueBytes: Infinity });
   const end = <T>(call: Promise<T>): Promise<T> => cluster.result(call, 600_000);
-  if (options.ensembles === undefined) await end(client.admin.ensureEnsemble("demo", { members: ["n1"] }));
   const node = await cluster.serving();
   const store: EnsembleClient = client.ensemble("demo");
 

@@ -19,12 +19,9 @@ test.each([
   expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]);
 });
 
-test.each([345_790_090, 210_508_504])(
-  "the laws hold when a watch reads old values of fixed members (%i)",
-  async (seed) => {
-    expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]);
-  },
-);
+test.each([345_790_090, 210_508_504])("the laws hold when a watch reads old values (%i)", async (seed) => {
+  expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]);
+});
 
 // The tests below are the rows of that section's table of known breaches.
 

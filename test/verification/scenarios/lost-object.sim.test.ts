@@ -128,7 +128,7 @@ describe("R26: a value that is damaged on every reachable member", () => {
       await alice.put("k3", "fresh");
       await s.settle(alice.ensemble.delete("k4"));
       expect([await alice.get("k3"), await alice.get("k4")]).toEqual(["fresh", undefined]);
-      const isWhole = (name: string): boolean => s.cluster.node(name)?.status().peers[0]?.trusted === true;
+      const isWhole = (name: string): boolean => s.peerOn(name)?.trusted === true;
       await s.until("no member reports damage", () => ["n4", "n5", "n6"].every(isWhole));
     },
   );

@@ -365,7 +365,7 @@ describe("P3: only newer facts are taken, from the leader of their epoch", () =>
     release();
     await s.wait(500);
     expect(viewOf(s)).toBe("n1 n2 n3");
-    expect(s.cluster.node(late)?.status().peers[0]?.views).toEqual([three]);
+    expect(s.peerOn(late)?.views).toEqual([three]);
     expect(await alice.get("k")).toBe("one");
   });
 });

@@ -1,7 +1,7 @@
 /** Scenario scripts: a simulated cluster whose story is told line by line. Virtual time moves only while a line waits. */
 import { onTestFinished } from "vitest";
 import type { NodeName } from "#protocol/identifiers";
-import type { MembersCode } from "#protocol/messages";
+import type { MembersCode, PeerStatus } from "#protocol/messages";
 import type { Settings } from "#protocol/settings";
 import type { ViewChange } from "#protocol/consensus/views";
 import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
@@ -121,8 +121,16 @@ export class Story {
     return leader === not ? undefined : leader;
   }
 
+  /** The status of the node's peer of `demo`. */
+  peerOn(name: NodeName): PeerStatus | undefined {
+    return this.cluster
+      .node(name)
+      ?.status()
+      .peers.find(({ ensemble }) => ensemble === ensembleName);
+  }
+
   epochOf(name: NodeName): number {
-    return this.cluster.node(name)?.status().peers[0]?.epoch ?? 0;
+    return this.peerOn(name)?.epoch ?? 0;
   }
 
   isTrusted(name: NodeName): boolean {
@@ -130,7 +138,7 @@ export class Story {
   }
 
   stateOf(name: NodeName): string {
-    return this.cluster.node(name)?.status().peers[0]?.state ?? "down";
+    return this.peerOn(name)?.state ?? "down";
   }
 
   /** Waits for a promise of the cluster's world while virtual time goes on. */

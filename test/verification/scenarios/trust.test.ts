@@ -96,7 +96,7 @@ describe("while a member is replaced", () => {
         .toString("latin1")
         .endsWith("two");
     };
-    const views = (name: string) => s.cluster.node(name)?.status().peers[0]?.views ?? [];
+    const views = (name: string) => s.peerOn(name)?.views ?? [];
 
     // The copies under the joint views take long, so that both views stay in force; then the new member comes to lead.
     const slowD = script.lose({ from: [d], holding: (message) => message.type === "tree" && views(d).length === 2 });
@@ -162,7 +162,7 @@ describe("while a member is replaced", () => {
     s.cluster.crash(dead);
     expect(await s.change("+n4", `-${dead}`)).toBe("ok");
     for (let n = 0; n < 20; n += 1) await alice.put(`k${n}`, "new");
-    expect(s.cluster.node(leader)?.status().peers[0]?.views).toHaveLength(1);
+    expect(s.peerOn(leader)?.views).toHaveLength(1);
     // The new member has its data: another one may fail now.
     await s.until("the new member has copied the data", () => s.holders("k").includes("n4"));
     s.cluster.crash(leader);
@@ -209,6 +209,6 @@ describe("an operator's word", () => {
     s.cluster.start("n1");
     await s.wait(1000);
     expect(await alice.get("k0")).toBe("new");
-    expect(s.cluster.node("n3")?.status().peers[0]?.views).toEqual([["n3", "n4", "n5"]]);
+    expect(s.peerOn("n3")?.views).toEqual([["n3", "n4", "n5"]]);
   });
 });

@@ -74,17 +74,6 @@ describe("a deleted ensemble", () => {
     await cluster.result(client.admin.deleteEnsemble("e"));
     await cluster.until(() => keysOn(cluster, "n3") === 0 && labelsOn(cluster, "n3").length === 0);
   });
-
-  it("does not take the data of an ensemble with fixed members and the same name", async () => {
-    const cluster = new TestCluster(["n1"], { first: ["n1"] });
-    const [{ node } = cluster.member("n1")] = cluster.start();
-    await cluster.put();
-    await cluster.result(node.whenJoined());
-    await cluster.result(node.createEnsemble("demo", { members: ["n1"] }));
-    await cluster.result(node.deleteEnsemble("demo"));
-    await cluster.clock.advance(3000);
-    expect([keysOn(cluster, "n1", "demo"), cluster.states()["n1"]]).toEqual([1, "leading"]);
-  });
 });
 
 describe("a removed member", () => {
@@ -103,7 +92,7 @@ describe("a removed member", () => {
     await cluster.until(() => keysOn(cluster, "n3") === 3 && recordOn(cluster, "n3")?.trusted === true);
   });
 
-  it("loses its copy in an ensemble with fixed members", async () => {
+  it("loses its copy in an ensemble of the nodes' options", async () => {
     const cluster = new TestCluster(three);
     cluster.start();
     await cluster.put();

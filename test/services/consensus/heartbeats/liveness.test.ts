@@ -2,7 +2,8 @@
 // @module-tag oldest-xstate
 /** One message between two nodes stands for the commits of all idle ensembles between them. Source: docs/internals/decisions/0018. */
 import { describe, expect, it } from "vitest";
-import { TestCluster, textOf } from "../../node/cluster.ts";
+import { internalsOf } from "#services/cluster/client-internals";
+import { peerOf, TestCluster, textOf } from "../../node/cluster.ts";
 
 const three = ["n1", "n2", "n3"];
 /** `QUORATE_FULL=1`: as many as docs/reference/PERFORMANCE.md names. */
@@ -13,11 +14,12 @@ async function clusterOf(count: number): Promise<TestCluster> {
   const cluster = new TestCluster(three, { ensembles: named(count), traces: true });
   cluster.start();
   await cluster.until(() => named(count).every((ensemble) => cluster.leader(ensemble) !== undefined));
+  await cluster.result(internalsOf(cluster.client().admin).setPaused(true));
   await cluster.clock.advance(3000);
   return cluster;
 }
 
-/** What the nodes send, and what their charts do, in `ms`. */
+/** What the nodes send, and what their charts do, in `ms`. The managers' periodic gossip is left out. */
 async function costOf(cluster: TestCluster, ms: number) {
   cluster.counts.clear();
   for (const { trace } of cluster.members.values()) trace.length = 0;
@@ -25,7 +27,9 @@ async function costOf(cluster: TestCluster, ms: number) {
   const steps: Record<string, number> = {};
   for (const { trace } of cluster.members.values())
     // A supervisor notes once that its node has run for a while.
-    for (const { machine } of trace) if (machine !== "supervisor") steps[machine] = (steps[machine] ?? 0) + 1;
+    for (const { machine } of trace)
+      if (machine !== "supervisor" && machine !== "manager") steps[machine] = (steps[machine] ?? 0) + 1;
+  cluster.counts.delete("gossip");
   return { messages: Object.fromEntries(cluster.counts), steps };
 }
 
@@ -49,7 +53,9 @@ describe("at rest", () => {
     await cluster.clock.advance(2000);
     cluster.counts.clear();
     expect(textOf(await cluster.request({ op: "get", ensemble: "e0" }))).toBe("v");
-    expect([...cluster.counts.keys()].filter((type) => !type.startsWith("beat"))).toEqual(["response"]);
+    expect([...cluster.counts.keys()].filter((type) => !type.startsWith("beat") && type !== "gossip")).toEqual([
+      "response",
+    ]);
   });
 
   it("the lease that a restarted peer waits for is on disk before it is granted", async () => {
@@ -121,9 +127,13 @@ describe("one peer that does not follow", () => {
     const cluster = await clusterOf(8);
     const before = leadersOf(cluster);
     const other = three.find((name) => name !== before["e0"]) ?? "";
-    const { node } = cluster.member(other);
-    node.want("e0", { peer: other, members: [] }, "stop");
-    expect(cluster.states("e0")[other]).toBe("none");
+    cluster.member(other).storage.readError = new Error("planted");
+    const leader = cluster.member(before["e0"] ?? "");
+    const { epoch = 0 } = peerOf(leader, "e0") ?? {};
+    leader.bus.publish({ kind: "peer", node: other }, [
+      { type: "fetch", ensemble: "e0", from: leader.name, to: other, req: 1, epoch, keys: ["k"] },
+    ]);
+    await cluster.until(() => cluster.states("e0")[other] !== "following", 100);
     await cluster.until(() => isFollowed(cluster, 8), 2000);
     await cluster.clock.advance(2000);
     expect(leadersOf(cluster)).toEqual(before);
