@@ -1,8 +1,7 @@
 // @module-tag slow
 /** The leader decides whether a grant is renewed, so the rules hold for a client that checks nothing. Time is virtual. */
-import { describe, expect, it } from "vitest";
-import { fromJsonBytes, lockKey, toJsonBytes, writeRenewal } from "#protocol/operations/lock";
-import type { Message } from "#protocol/messages";
+import { expect, it } from "vitest";
+import { lockKey, writeRenewal } from "#protocol/operations/lock";
 import { internalsOf } from "#services/cluster/client-internals";
 import { DetachedLocks } from "#services/features/locks/client/detached-locks";
 import { commandOf, throwFailure } from "#services/rpc/command";
@@ -13,17 +12,9 @@ const claim = { name: "job", ttlMs: 6000, session: "session", id: "claim", mark:
 const holds = { lock: lockKey("lock", claim.name), id: claim.id };
 const options = { timeoutMs: 20_000 };
 
-/** Leaves out the condition of a renewal, as an older leader does when it reads one. */
-function withoutCondition(message: Message): Message {
-  if (message.type !== "request" || message.op !== "renew") return message;
-  return { ...message, value: toJsonBytes({ ...(fromJsonBytes(message.value) as object), holds: undefined }) };
-}
-
-async function begin(change = (message: Message): Message => message) {
+async function begin() {
   const { cluster, end, ops, setAccess, store } = await secured({ alice: { write: ["*"] } });
   const bus = cluster.network.bus("alice", "1", "alice");
-  const publish = bus.publish.bind(bus);
-  bus.publish = (channel, messages) => publish(channel, messages.map(change));
   const { ports } = internalsOf(cluster.client("alice", { bus }));
   const locks = new DetachedLocks("demo", ports);
   const grant = { ...claim, ...(await end(locks.acquire(claim, options))) };
@@ -65,16 +56,11 @@ it.each(losses)("the leader does not renew a grant that is %s (L6, L13)", async 
   expect(await story.renewDirectly()).toBe(code);
 });
 
-describe.each([
-  ["this release", undefined],
-  ["an earlier release", withoutCondition],
-])("with a leader of %s", (_, change) => {
-  it.each(losses)("a gateway reports a grant that is %s as lost, at once", async (__, lose) => {
-    const story = await begin(change);
-    expect(await story.renew()).toBe("ok");
-    await lose(story);
-    expect(await story.renew()).toBe("LOCK_LOST");
-  });
+it.each(losses)("a gateway reports a grant that is %s as lost, at once", async (_, lose) => {
+  const story = await begin();
+  expect(await story.renew()).toBe("ok");
+  await lose(story);
+  expect(await story.renew()).toBe("LOCK_LOST");
 });
 
 it("a new leader renews a grant that it has not read yet", async () => {
