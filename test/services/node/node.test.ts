@@ -107,13 +107,13 @@ describe("supervision", () => {
     await cluster.until(() => planted().length > 0, 1000);
     const crashed = planted();
     expect(crashed).toHaveLength(1);
-    const name = crashed[0]?.includes("demo/") ? "demo" : "other";
+    const name = /(demo|other|root)\//.exec(crashed[0] ?? "")?.[1] ?? "";
     expect(member.node.status().peers.map(({ ensemble }) => ensemble)).not.toContain(name);
     expect(member.node.status().peers).toHaveLength(2);
     await cluster.until(() => member.node.status().peers.length === 3);
     await cluster.serving(name);
-    expect((await cluster.put("k", "v", { ensemble: name })).code).toBe("ok");
-    if (name === "demo") expect(epochs()).toEqual(before);
+    for (const ensemble of ["demo", "other"]) expect((await cluster.put("k", "v", { ensemble })).code).toBe("ok");
+    if (name !== "other") expect(epochs()).toEqual(before);
     expect(member.storage.opened).toBe(1);
   });
 

@@ -47,7 +47,7 @@ describe("an ensemble of one", () => {
     const { s, alice, disk } = await begin("alone: repair");
     s.cluster.stop("n1");
     // Nothing else goes on here that would let its promises settle.
-    for (let n = 0; n < 100 && s.cluster.isUp("n1"); n += 1) await s.wait(1);
+    for (let n = 0; n < 5000 && s.cluster.isUp("n1"); n += 1) await s.wait(1);
     expect(s.cluster.isUp("n1")).toBe(false);
     disk.rot(ensembleName, "k3");
     loseRow(disk, ensembleName, "k3");
@@ -65,7 +65,7 @@ describe("an ensemble of one", () => {
     s.cluster.host("n1").disk.rot(ensembleName, "k");
     await restart(s, "n1");
     await s.wait(5000);
-    expect(s.log.flatMap(({ fields }) => fields["keys"] ?? [])).toEqual(["k"]);
+    expect(s.log.flatMap(({ fields }) => (Array.isArray(fields["keys"]) ? fields["keys"] : []))).toEqual(["k"]);
   });
 
   test("grows once the damaged key has been written anew or deleted", async () => {

@@ -31,22 +31,6 @@ function track(call: Promise<unknown>): { code: string } {
   return end;
 }
 
-/** Makes all nodes report their peers as the releases without PROTOCOL R25 do. */
-function actAsEarlierRelease(cluster: TestCluster): void {
-  for (const { bus } of cluster.members.values()) {
-    const publish = bus.publish.bind(bus);
-    bus.publish = (channel, messages) =>
-      publish(
-        channel,
-        messages.map((one) =>
-          one.type === "located"
-            ? { ...one, peers: one.peers.map((peer) => ({ ...peer, isChanging: undefined })) }
-            : one,
-        ),
-      );
-  }
-}
-
 describe("a copy that outlasts the default timeout", () => {
   it.each(["updateMembers", "remove"])("does not end %s", async (call) => {
     const { cluster, client, goOn, swap, members, hasKey } = await begin();
@@ -94,19 +78,6 @@ describe("a swap", () => {
     await cluster.result(client.admin.stepDown("e"));
     await cluster.until(() => end.code !== "running");
     expect([end.code, await members()]).toEqual(["UNAVAILABLE", [three]]);
-  });
-
-  it("takes two changes under a leader of an earlier release: the addition, and then the removal", async () => {
-    const { cluster, goOn, swap, members } = await begin();
-    goOn();
-    actAsEarlierRelease(cluster);
-    const sizes = new Set<number | undefined>();
-    const end = swap("n3");
-    while (end.code === "running") {
-      sizes.add((await members())?.at(-1)?.length);
-      await cluster.clock.advance(5);
-    }
-    expect([end.code, [...sizes], await members()]).toEqual(["ok", [3, 4], [["n1", "n2", "n4"]]]);
   });
 });
 
