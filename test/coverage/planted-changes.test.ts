@@ -60,6 +60,8 @@ it("a kind that a guard's helper loses fails a test, unless the report lists its
 
 const row = fc.record({ target: fc.nat(3), limit: fc.option(fc.integer({ min: 2, max: 40 })), adds: fc.nat(2) });
 const rows = fc.array(row, { minLength: 8, maxLength: 8 });
+/** A payload for one of these limits also passes others, which closes their guards early. */
+const manyLimits = [23, 5, 9, 10, 6, 19, 24, 2].map((limit, n) => ({ target: Number("01330002"[n]), limit, adds: 0 }));
 
 it("a changed target, limit or assignment is reported, unless the report lists the transition", async () => {
   const part = fc.constantFrom("target", "limit", "adds");
@@ -79,7 +81,7 @@ it("a changed target, limit or assignment is reported, unless the report lists t
       const isListed = plan.coverage.items.some((item) => item.id.includes(id) && !item.covered);
       expect(isListed || (await differences(listedFileOf(plan), configOf(changed))).length > 0).toBe(true);
     }),
-    { numRuns: 25 },
+    { numRuns: 25, examples: [[manyLimits, 1, "limit"]] },
   );
 });
 
