@@ -104,9 +104,10 @@ export class SimulatedStorage extends Store {
     if (this.#process.clock.isAlive) disk.process = this.#process;
     disk.options.time.settled(storeRounds);
     const report = await super.open(watcher);
-    const { plantedRecords: records } = disk;
-    disk.plantedRecords = undefined;
-    if (records !== undefined) await super.persist({ records, objects: [], removed: [] });
+    const { plantedRecords: records, plantedNode: manager } = disk;
+    if ((records ?? manager) !== undefined)
+      await super.persist({ records: records ?? new Map(), objects: [], removed: [], ...(manager && { manager }) });
+    disk.plantedRecords = disk.plantedNode = undefined;
     this.#process.isServing = true;
     this.#earlierFailures = disk.counts.failed;
     this.acknowledged.clear();

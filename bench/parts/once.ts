@@ -19,8 +19,8 @@ export const once: Part = {
   name: "once",
   systems: ["quorate"],
   methods: () => ({
-    once: `Each transaction reads one key and writes it, without conflicts, which takes two round trips. With \`once\`, it has a new id and takes three.
-      It must read the receipt before it calls its function, because a repeat may not run that function.`,
+    once: `Each transaction reads one key and writes it, without conflicts, which takes two round trips. With \`once\`, it has a new id and takes four.
+      It must read the receipt before it calls its function, because a repeat may not run that function. The leader confirms its epoch before it stamps the receipt's TTL.`,
   }),
   async measure(turn) {
     const { ensemble } = await turn.startQuorate();

@@ -69,7 +69,8 @@ export async function steps(attempt: Attempt): Promise<void> {
   for (let round = 0; round < 3; round += 1) await Promise.all([0, 1, 2].map(() => send(random.pick(eventTypes))));
   attempt.expect("a second start", viewOf(await actors.start("a", { input: 0 })), viewOf(model.getSnapshot()));
   await send("ADD");
-  const repeated = await actors.send("a", { type: "ADD" }, { once: `step${random.below(taken.length)}` });
+  const at = random.below(taken.length);
+  const repeated = await actors.send("a", { type: taken[at] ?? "" }, { once: `step${at}` });
   attempt.expect("a repeated event", viewOf(repeated), viewOf(model.getSnapshot()));
   await send("END");
   const counts = (await watched).map(({ context }) => context.count as number);
@@ -90,16 +91,17 @@ export async function steps(attempt: Attempt): Promise<void> {
 /** Only a finished actor expires. Its idempotency keys outlast an expiry, but not a deletion. */
 export async function lifetimes(attempt: Attempt): Promise<void> {
   const actors = openActors(attempt, playerMachine(), { keepMs: 500 });
-  const use = async (id: string, count: number): Promise<unknown> => {
+  const use = async (id: string): Promise<unknown> => {
     await actors.start(id, { input: 0 });
-    return (await actors.send(id, { type: "SET", count }, { once: "set" })).context.count;
+    return (await actors.send(id, { type: "SET", count: 1 }, { once: "set" })).context.count;
   };
-  await Promise.all(["a", "ab", "c"].map((id) => use(id, 1)));
+  await Promise.all(["a", "ab", "c"].map((id) => use(id)));
+  await actors.send("ab", { type: "SET", count: 2 });
   await Promise.all([actors.delete("a"), actors.send("c", { type: "END" })]);
   await attempt.expectCode("an event for a deleted actor", actors.send("a", { type: "END" }), "NO_SUCH_ACTOR");
   await attempt.eventually("a finished actor", async () => viewOf(await actors.get("c")), undefined);
-  const counts = await Promise.all(["a", "ab", "c"].map((id) => use(id, 2)));
-  attempt.expect("a key after a deletion, in a living actor, and after an expiry", counts, [2, 1, 0]);
+  const counts = await Promise.all(["a", "ab", "c"].map((id) => use(id)));
+  attempt.expect("a key after a deletion, in a living actor, and after an expiry", counts, [1, 2, 0]);
   attempt.expect("the drops", await collect(actors.drops(), ({ actor, name }) => [actor, name]), [["c", "SET"]]);
 }
 

@@ -14,11 +14,11 @@ describe("status, ensembles, leader", () => {
     expect(call.value).toEqual({
       health: expect.objectContaining({
         healthy: false,
-        problems: [{ kind: "node-down", node: "n3", message: "node n3 does not answer" }],
+        problems: [expect.objectContaining({ kind: "member-down", node: "n3" })],
       }),
       cluster: "c",
       enabled: true,
-      nodes: ["n1", "n2", "n3"],
+      nodes: ["n1", "n2"],
       ensembles: {
         demo: {
           leader: "n1",

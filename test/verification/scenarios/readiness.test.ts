@@ -20,7 +20,7 @@ test("a node without a quorum is not ready, and is ready again when one more is 
   await s.until("n1 notices", () => problems(s, "n1").length > 0, noticedMs);
   expect(problems(s, "n1").join()).toContain("has no leader here");
   await s.wait(5000);
-  expect(problems(s, "n1")).toHaveLength(1);
+  expect(problems(s, "n1").filter((problem) => !problem.startsWith("root"))).toHaveLength(1);
   const told = s.log.map(({ message }) => message);
   expect(told).toContainEqual(expect.stringMatching(/^demo has no leader here: n\d does not lead it any more$/));
   s.cluster.start("n2");

@@ -44,10 +44,11 @@ test.each([
   for (let n = 0; n < 10; n += 1) await alice.put(`k${n}`, `value ${n}`);
   await s.wait(500);
   for (const name of s.cluster.nodeNames) s.cluster.crash(name);
-  for (const name of losers) s.cluster.host(name).disk.loseObjects(0.5);
+  for (const name of losers) loseKey(s.cluster.host(name).disk, "demo", "k9");
   for (const name of s.cluster.nodeNames) s.cluster.start(name);
   await s.wait(3000);
-  expect(planRecoveries(await s.settle(statusForRecovery(alice.client.api))).recoveries).toEqual(plan);
+  const { recoveries } = planRecoveries(await s.settle(statusForRecovery(alice.client.api)));
+  expect(recoveries.filter(({ ensemble }) => ensemble === "demo")).toEqual(plan);
 });
 
 test("a plan includes the ensemble whose leader has not noticed its loss yet", async () => {

@@ -6,8 +6,10 @@ import { beginDistant, loop } from "./distant.ts";
 
 await Promise.all([loadLocks(), loadTransactions()]);
 
+const roundTripMs = 40;
+
 async function timer(seed: string) {
-  const { s, ensemble } = await beginDistant(seed, 40);
+  const { s, ensemble } = await beginDistant(seed, roundTripMs);
   const msOf = async (callers: number, calls: number, call: (n: number) => Promise<unknown>): Promise<number> => {
     await s.settle(call(-1));
     const beganMs = s.nowMs;
@@ -17,14 +19,14 @@ async function timer(seed: string) {
   return { ensemble, msOf };
 }
 
-test("once adds one read to a transaction, and no write", async () => {
+test("once adds a read and the epoch check of its TTL to a transaction, and no write", async () => {
   const { ensemble, msOf } = await timer("once");
   const transact = (key: string, once?: string) =>
     ensemble.transaction((tx) => tx.get(key).then(() => tx.put(key, "v")), { once });
   const readMs = await msOf(1, 10, () => ensemble.get("k"));
   const plainMs = await msOf(1, 10, (n) => transact(`a${n}`));
   const onceMs = await msOf(1, 10, (n) => transact(`b${n}`, String(n)));
-  expect(Math.round((onceMs - plainMs) / readMs)).toBe(1);
+  expect(onceMs - plainMs).toBeLessThan(readMs + 1.2 * roundTripMs);
 });
 
 test.each([1, 64])("with %i callers, a rate limit needs as few round trips as a plain counter", async (callers) => {

@@ -22,7 +22,9 @@ test.each([150, 400])("an operator sees and moves a leader that is %i ms from it
 test("a slow follower is not reported as down, nor its leader as slow", async () => {
   const { s, follower, api } = await beginDistant("slow follower", 2);
   await delay(s, follower, 300);
-  expect((await s.settle(api.status())).health).toEqual({ healthy: true, problems: [], warnings: [] });
+  const { problems, warnings } = await s.settle(api.health());
+  // The follower may lead `root`.
+  expect([problems, warnings.filter(({ ensemble }) => ensemble !== "root")]).toEqual([[], []]);
 });
 
 test("nodes that are all far away answer a survey, and none of them is a slow leader", async () => {

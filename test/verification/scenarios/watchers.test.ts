@@ -21,7 +21,10 @@ const now = (s: Story, leader: string): string => `${leader} ${s.epochOf(leader)
 /** What clients ask nodes from now on. */
 function countQuestions(s: Story): { count: number } {
   const seen = { count: 0 };
-  new Script(s.cluster).notice({ holding: ({ type }) => type === "locate" }, () => void (seen.count += 1));
+  new Script(s.cluster).notice(
+    { holding: (one) => one.type === "locate" && one.ensemble !== "root" },
+    () => void (seen.count += 1),
+  );
   return seen;
 }
 

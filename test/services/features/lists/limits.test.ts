@@ -30,19 +30,16 @@ it.each([
   expect(told).toEqual(["synced", ...expected, "s/next"]);
 });
 
-it("a watch and a mirror begin anew with a new ensemble that has the name and the epoch of their own (W2)", async () => {
-  const { cluster, told, store } = await watching();
-  for (const key of ["s/1", "s/2"]) await ended(cluster, store.put(key, 1));
-  await cluster.until(() => told.includes("s/2"));
+it("a mirror fails if its cluster is replaced by one whose ensemble has the same name and epoch (W2)", async () => {
+  const cluster = await serving();
+  const { store } = clientOf(cluster, "a");
+  await ended(cluster, store.put("s/1", 1));
   const mirror = await ended(cluster, store.mirror());
   for (const name of [...cluster.members.keys()]) cluster.kill(name);
   cluster.disks.clear();
   cluster.start();
-  await cluster.serving();
-  await ended(cluster, clientOf(cluster, "c").store.put("s/3", 1));
-  await cluster.clock.advance(15_000);
-  expect(told).toEqual(["synced", "s/1", "s/2", "reset", "s/3", "synced"]);
-  expect([...mirror.entries()].map(({ key }) => key)).toEqual(["s/3"]);
+  await cluster.until(() => mirror.signal.aborted, 60_000);
+  expect(() => mirror.get("s/1")).toThrow("there are two clusters");
 });
 
 it("a leader does not read the disk for a page that nobody waits for any more", async () => {

@@ -37,7 +37,7 @@ it("an entry that expires does not outrank the commit that overwrites it", async
   const session = await end(store.session({ ttlMs: 3000 }));
   await end(store.put("a", 100, { session }));
   cluster.loses = (_, batch) => puts(batch, "a");
-  await end(transfer(store, 30));
+  await end(store.atomic().put("a", 70).put("b", 130).commit());
   cluster.kill((await cluster.serving()).name);
   // The record cannot be settled until the session has expired under the next leader.
   cluster.loses = (channel, batch) => channel.kind === "client" || puts(batch, commitRecordKey);

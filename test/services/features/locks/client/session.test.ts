@@ -20,6 +20,7 @@ async function opened(grantEpoch?: number) {
       name,
       granted: (token) => heard.push(`granted ${token.join(".")}`),
       grantEpoch: () => grantEpoch,
+      isHeld: () => false,
       leaderChanged: () => heard.push("ask again"),
       revoked: ({ code }, graceMs) => heard.push(`${name} ${code} ${graceMs}`),
       sessionEnded: () => heard.push("ended"),
