@@ -153,9 +153,7 @@ it("notices a field that becomes undefined, or no longer does", () => {
 
 it("notices that a stubbed guard was removed", () => {
   const machine = createMachine({ initial: "a", states: { a: { on: { GO: "b" } }, b: {} } });
-  const chart = startChart(defineModel(machine, { outsideGuards: ["isAdmin"] }));
-  chart.send("GO unless isAdmin");
-  expect(() => chart.is("a")).toThrow("the states");
+  expect(() => startChart(defineModel(machine, { outsideGuards: ["isAdmin"] }))).toThrow('no guard "isAdmin"');
 });
 
 it("tests a limit where it decides its guard", async () => {

@@ -97,12 +97,11 @@ describe("supervision", () => {
       );
     const before = epochs();
     // Thrown inside the action that sends the next question of a peer: a commit, of one of the two. A follower whose settings have changed
-    // needs one, and its node says so when it answers the next beat, which is on its way now.
+    // needs one, and its node says so when it answers the next beat.
     const member = await cluster.serving("demo");
     const other = [...cluster.members.values()].find((one) => one !== member);
-    other?.node.configure({ leaseMs: 290 });
-    await cluster.clock.advance(100 - (cluster.clock.now() % 100));
     member.clock.wallError = new Error("planted");
+    other?.node.configure({ leaseMs: 290 });
     const planted = () => member.logs.filter((line) => line.includes("planted"));
     await cluster.until(() => planted().length > 0, 1000);
     const crashed = planted();
