@@ -7,7 +7,6 @@ import { backup, type BackupPlan } from "#services/backup/backup";
 import type { Job } from "#services/backup/job";
 import type { Output } from "#services/backup/output-file";
 import { internalsOf, type EnsembleInternals } from "#services/cluster/client-internals";
-import { RingBackupCalls } from "#services/ring/client/ring-backup";
 import { encodeValue } from "#services/rpc/values/values";
 import type { QuorateClient } from "#services/types/public-types";
 import { clientOf, useOneNode } from "./clients.ts";

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { newCluster } from "#protocol/cluster/cluster-state";
 import { adminRequest } from "#protocol/messages";
-import { decodeState, encodeState, parseJson } from "#services/cluster/manager/state-codec";
+import { decodeState, encodeState } from "#services/cluster/manager/state-codec";
 import { fromTuple, toTuple } from "#transport/schema";
 
 const state = newCluster("cluster1", [{ name: "n1", instance: "instance1" }]);

@@ -1,7 +1,6 @@
 /** `updateMembers` and `remove` wait for the new members' copies, however long these take. Source: PROTOCOL R25; docs/reference/API.md. */
 import { describe, expect, it } from "vitest";
 import { moveTimeoutMs } from "#services/cluster/cluster-arguments";
-import type { TestCluster } from "../../node/cluster.ts";
 import { codeOf, formed } from "./formed.ts";
 
 const three = ["n1", "n2", "n3"];
