@@ -10,11 +10,10 @@ import { eventually, putSurely } from "#test/support/cluster";
 import { freePort } from "#test/support/ports";
 import { startTestNats } from "#test/support/nats-server";
 
-/** Metrics in the table of docs/operations/MONITORING.md. */
+/** Returns the metrics that docs/operations/MONITORING.md names. */
 function documented(): string[] {
   const page = readFileSync(new URL("../../../docs/operations/MONITORING.md", import.meta.url), "utf8");
-  const rows = page.match(/^\| `quorate_.*$/gm) ?? [];
-  return rows.flatMap((row) => row.split(" | ")[0]?.match(/quorate_\w+/g) ?? []);
+  return page.match(/(?<=`)quorate_\w+/g) ?? expect.unreachable("the page names no metric");
 }
 
 it("answers /live, /ready and /metrics", async () => {
