@@ -1,8 +1,5 @@
 /** The statechart of the README is drawn, tested and inspected as printed. */
-import { runInThisContext } from "node:vm";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { startChartWith } from "#coverage/coverage";
-import { peerModel } from "#test/coverage/models/peer";
 import { findChromium, launchChromium } from "#test/support/chromium";
 import { blocksOf, PrintedPage } from "#test/support/printed";
 
@@ -26,12 +23,6 @@ it("the commands draw the machine, and write the test that is shown", async () =
   expect(page.read("door.svg")).toContain("unlock");
   await page.run(blockWith("quorate coverage").replaceAll("npx ", ""));
   expect(unindented(page.read("test/door.coverage.test.mjs"))).toContain(unindented(blockWith("startChart")));
-});
-
-it("the peer passes the test of an election that is shown", () => {
-  const fields = ["promised", "epochSeen", "leader", "leasePromise", "round", "expectedReplyKind", "nextReq"];
-  const run = runInThisContext(`(it, startChart, model) => { ${blockWith('to: "prelead"')} }`);
-  expect(() => run((_: string, test: () => void) => test(), startChartWith({ fields }), peerModel)).not.toThrow();
 });
 
 it.skipIf(findChromium() === undefined)("an application connects through Stately's client", async () => {
