@@ -58,7 +58,8 @@ it("answers /live, /ready and /metrics", async () => {
     expect(await valueOf("quorate_write_seconds_count")).toBeGreaterThan(0);
     expect(await valueOf("quorate_read_seconds_count")).toBeGreaterThan(0);
     expect(await valueOf("quorate_disk_write_seconds_count")).toBeGreaterThan(0);
-    expect(await valueOf("quorate_ensembles_leading")).toBe(1);
+    // The node leads "demo" and "root".
+    expect(await valueOf("quorate_ensembles_leading")).toBe(2);
     expect(await valueOf("quorate_sent_bytes_total")).toBeGreaterThan(0);
 
     await nats.kill();
