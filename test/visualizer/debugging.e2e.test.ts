@@ -262,7 +262,7 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     await page.keyboard.press("ArrowDown");
     await see(".changes", /No change is visible.*option “context”/);
     // An arrow key also moves onto the line that is already chosen.
-    await page.keyboard.press("Shift+Tab");
+    await page.locator("[data-log] button", { hasText: "whole" }).focus();
     await page.keyboard.press("ArrowDown");
     await see("[data-log].chosen :focus");
     await page.keyboard.press("ArrowDown");

@@ -389,7 +389,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
   it("fits a chart again when the window is resized", async () => {
     onTestFinished(() => page.setViewportSize({ width: 1440, height: 900 }));
     await page.setViewportSize({ width: 390, height: 400 });
-    await inspected(ring(12));
+    await inspected(ring(13));
     await page.getByText("Too large for arrows").waitFor();
     await page.setViewportSize({ width: 2000, height: 2000 });
     await page.locator('[data-layout="final"] .edge-label', { hasText: "skip" }).first().waitFor();
