@@ -1,4 +1,5 @@
 /** A rewrite never makes an entry permanent, frees it from its session or undoes a `touch`, unless the caller says so (T5). */
+import { inspect } from "node:util";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startTestCluster, type TestCluster } from "#api/testing";
@@ -130,4 +131,60 @@ it("a transaction sees the expiry that its own write keeps, and must choose agai
   expect(await codeOf(rewriting)).toBe("INVALID_ARGUMENT");
   for (const options of [{ keepTtl: "yes" as never }, { keepTtl: true, session: await store.session() }])
     expect(await codeOf(store.put(key, 3, options))).toBe("INVALID_ARGUMENT");
+});
+
+it("keepTtl keeps the expiry that an earlier write of the transaction has chosen", async () => {
+  const store = (await cluster.connect()).ensemble<number>("test");
+  const [keep, keepOr] = [{ keepTtl: true }, (hours: number) => ({ keepTtl: true, ttlMs: hours * hour })];
+  const writes = ["delete", { ttlMs: undefined }, { ttlMs: 2 * hour }, keep, keepOr(3)] as const;
+  const cases = [undefined, hour].flatMap((ttlMs) =>
+    writes.flatMap((first) => [keep, keepOr(4)].map((second) => ({ ttlMs, first, second }))),
+  );
+  for (const { ttlMs, first, second } of cases) {
+    const [apart, together] = [newKey(), newKey()];
+    for (const key of [apart, together]) await store.put(key, 0, { ttlMs });
+    await (first === "delete" ? store.delete(apart) : store.put(apart, 1, first));
+    const expected = hoursOf(await store.put(apart, 2, second));
+    await store.transaction((tx) => {
+      if (first === "delete") tx.delete(together);
+      else tx.put(together, 1, first);
+      tx.put(together, 2, second);
+    });
+    expect([ttlMs, first, second, hoursOf(await store.get(together))]).toEqual([ttlMs, first, second, expected]);
+  }
+});
+
+it("keepTtl does not hide an earlier write of the transaction that has chosen nothing", async () => {
+  const [store, key] = [(await cluster.connect()).ensemble<number>("test"), newKey()];
+  await store.put(key, 0, { ttlMs: hour });
+  const rewriting = store.transaction(async (tx) => {
+    await tx.get(key);
+    tx.put(key, 1);
+    tx.put(key, 2, { keepTtl: true });
+  });
+  expect(await codeOf(rewriting)).toBe("INVALID_ARGUMENT");
+});
+
+it.each(["modify", "transaction"])("in %s, session: undefined removes a session, but no TTL", async (way) => {
+  const [store, timed, owned] = [(await cluster.connect()).ensemble<number>("test"), newKey(), newKey()];
+  const session = await store.session({ ttlMs: hour });
+  await Promise.all([store.put(timed, 0, { ttlMs: hour }), store.put(owned, 0, { session })]);
+  const rewrite = (key: string) => codeOf(choosing[way]!(store, key, { session: undefined } as Lifetime));
+  expect([await rewrite(timed), await rewrite(owned)]).toEqual(["INVALID_ARGUMENT", "ok"]);
+  expect(await codeOf(store.modifyWith(timed, "next", {}, { session: undefined } as Lifetime))).toBe(
+    "INVALID_ARGUMENT",
+  );
+});
+
+it("the expiresInMs of a transaction's entry can be printed and assigned", async () => {
+  const [store, key] = [(await cluster.connect()).ensemble<number>("test"), newKey()];
+  await store.put(key, 0, { ttlMs: hour });
+  const entry = (await store.transaction((tx) => tx.get(key)))!;
+  expect(inspect(entry)).toMatch(/expiresInMs: \d+/);
+  expect(Object.assign(entry, { expiresInMs: 1 })).toStrictEqual({
+    key,
+    value: 0,
+    version: entry.version,
+    expiresInMs: 1,
+  });
 });
