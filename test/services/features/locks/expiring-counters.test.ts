@@ -4,6 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startTestCluster } from "#api/testing";
+import type { ClientRequest } from "#protocol/messages";
+import { type LockCommand, toJsonBytes } from "#protocol/operations/lock";
+import { checkFeatureGate } from "#services/node/request-validation";
 import type { Counter } from "#services/types/public-types";
 import { codeOf, patience, settings } from "#test/support/test-cluster";
 
@@ -74,6 +77,28 @@ it("a backup and its restore keep the expiry, and the amounts of the once keys",
   await target.cluster.advance(0.2 * hour);
   expect(await counter.get()).toBe(0);
 });
+
+it("a restore does not give a counter the once keys of one that has ended", async () => {
+  const [source, target] = await Promise.all([open(), open()]);
+  const directory = mkdtempSync(join(tmpdir(), "quorate-counters-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  await addEach(source.store.counter("revenue"), 5, hour);
+  await source.cluster.advance(2 * hour);
+  await source.store.counter("revenue").add(1);
+  await source.client.backup(createWriteStream(join(directory, "backup")));
+  await target.cluster.advance(2 * hour);
+  await target.client.restore(createReadStream(join(directory, "backup")));
+  expect(await addEach(target.store.counter("revenue"), 5)).toEqual(totals.map((total) => total + 1));
+});
+
+it.each<LockCommand>([{ do: "delete" }, { do: "add", by: 1, once: "", ttlMs: hour }])(
+  "no counter ends while a node of 0.9.0 can lead, which would keep its once keys: %o",
+  (command) => {
+    const request = { op: "lock", value: toJsonBytes(command) } as ClientRequest;
+    expect(checkFeatureGate(request, () => false)).toContain("quorate cluster finalize");
+    expect(checkFeatureGate(request, () => true)).toBeNull();
+  },
+);
 
 it("concurrent additions to an expiring counter all count", async () => {
   const { store } = await open();
