@@ -32,6 +32,13 @@ export interface ClusterHealth extends Findings {
   readonly healthy: boolean;
 }
 
+/** Returns the problem of a node that waits for its cluster, or for the first start of this ensemble. */
+export function waitIn({ problems }: Findings, name: EnsembleName): string | undefined {
+  const isWait = ({ kind, ensemble }: Finding): boolean =>
+    kind === "node-not-joined" || (kind === "member-awaited" && ensemble === name);
+  return problems.find(isWait)?.message;
+}
+
 /** Concatenates the findings of several parts. */
 export function mergeFindings(parts: readonly Partial<Findings>[]): Findings {
   return {

@@ -1,6 +1,8 @@
 /** PROTOCOL R33: the option `ensembles` makes pinned ensembles of a cluster, which adopts the data of fixed members. */
 import { describe, expect, it } from "vitest";
+import type { QuorateError } from "#common/errors";
 import { adoptionFeature } from "#protocol/cluster/features";
+import { loadLocks } from "#services/features/locks/client/calls";
 import { sized } from "#test/support/short-run";
 import { type ClusterOptions, seededRandom, TestCluster, textOf } from "../node/cluster.ts";
 import { demo, fixedCopies, recordWith, store, three } from "./fixed-directories.ts";
@@ -18,6 +20,14 @@ const ready = (cluster: TestCluster): Promise<void> => cluster.until(() => probl
 const says = (cluster: TestCluster, text: string): Promise<void> =>
   cluster.until(() => problemsOf(cluster).some((problem) => problem.includes(text)));
 const read = async (cluster: TestCluster): Promise<string> => textOf(await cluster.request({ op: "get" }));
+
+function failureOf(cluster: TestCluster, call: Promise<unknown>): Promise<string> {
+  const ended = call.then(
+    () => "ok",
+    ({ code, message }: QuorateError) => `${code} ${message}`,
+  );
+  return cluster.result(ended, 90_000);
+}
 
 function wipe(cluster: TestCluster, name: string): void {
   cluster.kill(name);
@@ -64,6 +74,37 @@ describe("a first start", () => {
     expect(await endOf(cluster, () => client.admin.deleteEnsemble("demo"))).toBe("INVALID_ARGUMENT");
   });
 
+  it.each([
+    ["of the cluster", async () => declaring()],
+    ["of an ensemble in a running cluster", () => formedBefore()],
+  ])("%s names the missing member to each call that fails for it", async (_, make) => {
+    const cluster = await make();
+    cluster.start(["n1", "n2"]);
+    await says(cluster, "n3 did not answer");
+    // Virtual time does not wait for an import.
+    await loadLocks();
+    const client = cluster.client();
+    const ensemble = client.ensemble("demo");
+    const calls = [
+      () => cluster.member("n1").node.ready("demo"),
+      () => ensemble.put("k", 1),
+      () => ensemble.acquire("lock"),
+    ];
+    for (const call of calls)
+      expect(await failureOf(cluster, call())).toMatch(/^UNAVAILABLE .*n3 did not answer. The first start of demo/);
+    const { problems } = await cluster.result(client.health());
+    expect(problems.map(({ message }) => message).join()).toContain("n3 did not answer. The first start of demo");
+  });
+
+  it("tells a caller of enable or join to drop the call", async () => {
+    const cluster = declaring();
+    cluster.start(["n1", "n2"]);
+    await says(cluster, "n3 did not answer");
+    const { node } = cluster.member("n1");
+    for (const call of [() => node.enable(), () => node.join("n2")])
+      expect(await failureOf(cluster, call())).toMatch(/^CHANGE_IN_PROGRESS .*drop this call/);
+  });
+
   it("of a single node serves within 200 ms, and logs no warning", async () => {
     const cluster = declaring({ demo: { members: ["n1"] } }, {}, ["n1"]);
     const beganMs = cluster.clock.now();
@@ -79,6 +120,20 @@ describe("a first start", () => {
     await ready(cluster);
     expect(membership(cluster, "n4").nodes).toEqual([...three, "n4"]);
   });
+});
+
+it("names cluster recover to a client when most members have lost their data", async () => {
+  const cluster = declaring();
+  cluster.start();
+  await ready(cluster);
+  for (const name of ["n2", "n3"]) wipe(cluster, name);
+  cluster.start(["n2", "n3"]);
+  await says(cluster, "no peer of ensemble root serves");
+  const failure = (): Promise<string> => failureOf(cluster, cluster.client().ensemble("demo").get("k"));
+  expect(await failure()).toContain("quorate cluster recover");
+  // The reason of a waiting node quotes an error of its own call, which must not quote that reason again.
+  await cluster.clock.advance(20_000);
+  expect((await failure()).split("quorate cluster recover")).toHaveLength(2);
 });
 
 describe("options that differ", () => {
