@@ -62,6 +62,7 @@ it("asks for a new state's row in each table over the peer's states", () => {
   expect(typeErrors([["machines/peer/machine.ts", "\n    prelead,", "$& cooling: {},"]])).toEqual({
     "machines/peer/cells.ts": misspelt("cooling"),
     "services/consensus/gate.ts": missing("cooling"),
+    "services/consensus/peer-host.ts": expect.stringContaining(`'"cooling"' is not assignable to type 'PeerStateName'`),
     "services/rpc/discovery/locator.ts": missing("cooling"),
   });
 });
