@@ -16,6 +16,8 @@ export interface WatchRequest {
   readonly values: boolean;
   /** The leader may skip all but the newest change of a key. Otherwise it sends every change. */
   readonly latest?: boolean;
+  /** Only mirrors read this watch, so it may find the changes around a change of leader in any order. */
+  readonly isMirrored?: boolean;
   /** The client understands `burstKey`. */
   readonly bursts?: boolean;
   /** Ends the watch. */

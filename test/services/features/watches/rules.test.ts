@@ -149,6 +149,20 @@ describe("a watch", () => {
     expect(told()).toEqual(["synced", "s/a=1", "s/a=2"]);
   });
 
+  it("gets a crashed leader's last changes in their order, also beside many mirrors of the same and other keys", async () => {
+    const selectors = [selector, ...Array.from({ length: 70 }, (_, n) => ({ key: `other/${n}` }))];
+    const [mirror] = await ended(cluster, Promise.all(selectors.map((one) => reader.store.mirror(one))));
+    const { told } = await follow();
+    await cluster.clock.advance(1500);
+    const keys = ["s/c", "s/a", "s/d", "s/b"];
+    await whileLosing("change", async () => {
+      for (const key of keys) await writer.put(key, 1);
+    });
+    cluster.kill((await cluster.serving()).name);
+    await cluster.until(() => told().length > keys.length && mirror?.size === keys.length);
+    expect(told()).toEqual(["synced", ...keys.map((key) => `${key}=1`)]);
+  });
+
   it("compares its keys with a new leader at another time than the other watches (W6)", async () => {
     for (let n = 0; n < 20; n += 1) reader.store.watch(selector);
     await follow();
