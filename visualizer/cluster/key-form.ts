@@ -22,6 +22,7 @@ export function withChosenKey(form: KeyForm, name: KeyName): KeyForm {
 }
 
 export function withTypedKey(form: KeyForm, key: string): KeyForm {
+  if (key === form.key) return form;
   return { ...emptyForm, ensemble: form.ensemble, key, value: form.isSent ? "" : form.value };
 }
 

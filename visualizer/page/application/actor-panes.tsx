@@ -164,7 +164,7 @@ export function NoActors() {
   const wanted = route.value.node;
   if (wanted !== null && actors.value.length > 0)
     return (
-      <section class="pane welcome" aria-label="No actors" data-absent={wanted}>
+      <section class="pane welcome" aria-label="No actors">
         <h2 class="verdict">{`${actorNames.value.fullName(wanted)} does not run${isLive.value ? "" : " at this moment"}`}</h2>
         <p>
           It has ended, has not started, or its application is not connected. Choose an actor, or a step of the log.

@@ -240,7 +240,7 @@ function KeyspaceRow({
 function Joint({ row, actors }: { readonly row: string; readonly actors: readonly ActorNow[] }) {
   const views = viewsOf(actors.map(({ context }) => context));
   if (views.length < 2) return null;
-  return <p class="joint" data-joint>{`The members of ${row.replace(/^peer /, "")} change: ${viewsText(views)}`}</p>;
+  return <p class="joint">{`The members of ${row.replace(/^peer /, "")} change: ${viewsText(views)}`}</p>;
 }
 
 /** Returns an actor's row, which is its ensemble or else its machine. */

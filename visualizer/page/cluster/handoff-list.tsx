@@ -35,7 +35,7 @@ function Handoff({ actor }: { readonly actor: ActorNow }) {
   const { to, checked, total, sent } = actor.context;
   const text = `${cell(checked)} of ${cell(total)}`;
   return (
-    <tr data-handoff={actor.actor} data-handoff-state={placeOf(actor.at)} data-checked={cell(checked)}>
+    <tr>
       <th scope="row">
         <Badge name={actor.node} />
       </th>

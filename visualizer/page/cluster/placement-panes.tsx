@@ -92,7 +92,7 @@ function Waiting({ view: { isPaused, moves: running } }: { readonly view: Placem
       {plan.result.down
         .filter(({ replaceInMs }) => replaceInMs > 0)
         .map(({ node, replaceInMs }) => (
-          <li key={node} data-awaited={node}>
+          <li key={node}>
             The replicas of <Badge name={node} /> wait another {durationText(replaceInMs)} for its return (
             <code>replaceAfterMs</code>).
           </li>

@@ -40,7 +40,7 @@ function Request({ actor }: { readonly actor: ActorNow }) {
   const replies = listOf(actor.context["replies"]);
   return (
     <Fragment>
-      <tr data-request={actor.actor} data-request-state={placeOf(actor.at)} data-remaining={cell(remaining)}>
+      <tr data-request={actor.actor} data-remaining={cell(remaining)}>
         <th scope="rowgroup" colSpan={3}>
           {`${cell(op)}, ${placeOf(actor.at)}: ${cell(remaining)} to come of ${cell(required)}, ${cell(n)} asked`}
         </th>

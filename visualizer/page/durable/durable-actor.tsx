@@ -53,7 +53,7 @@ export function DurableActor({ target, reply, member, step, showStep, showMember
         </button>
       </div>
       {outcome !== null && (
-        <p role="status" class={outcome.phase === "failed" ? "problem" : "hint"} data-outcome={outcome.phase}>
+        <p role="status" class={outcome.phase === "failed" ? "problem" : "hint"}>
           {outcome.text}
         </p>
       )}

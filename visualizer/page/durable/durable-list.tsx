@@ -144,8 +144,8 @@ function TermField({ term }: Readonly<{ term: string }>) {
 function Pages({ rows, page, matches }: ActorCensus) {
   const first = page * actorsPerPage;
   return (
-    <p class="buttons">
-      <span class="grow" data-matches={matches}>
+    <p class="buttons" data-repeats>
+      <span class="grow">
         {matches === 0
           ? "No actor matches."
           : `${number(first + 1)}–${number(first + rows.length)} of ${number(matches)}`}

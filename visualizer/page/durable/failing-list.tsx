@@ -23,7 +23,7 @@ export function BacklogList({ backlogs }: { readonly backlogs: readonly Backlog[
   return (
     <ul class="findings">
       {backlogs.map(({ ensemble, kind, due, oldestDueMs, hasRate }) => (
-        <li key={`${ensemble}/${kind}`} data-backlog={kind}>
+        <li key={`${ensemble}/${kind}`}>
           <button
             type="button"
             class="link"

@@ -165,6 +165,7 @@ function PathPane({ view: { steps } }: Props) {
         <h2 class="grow">Path</h2>
         <button
           type="button"
+          data-repeats
           disabled={!hasMoved}
           onClick={() => void request({ type: "back", step: steps.length - 2 })}
         >
