@@ -163,6 +163,11 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await see('[data-count="booking"]', "3 + 1 crashed");
       await see("[data-step]", "book failed");
       await checkLook(page, "crashed");
+      for (const key of ["Escape", "Enter"]) {
+        await page.locator('[data-action="delete"]').press("Enter");
+        await page.locator('[role="alertdialog"] :focus', { hasText: "Cancel" }).press(key);
+        await page.locator("section:focus").waitFor();
+      }
       await page.locator('[data-action="delete"]').click();
       await see('[role="alertdialog"]', "order crashed in shop");
       await page.locator("[data-confirm]").click();
@@ -181,9 +186,15 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await page.locator('[data-action="send"]').click();
       await page.locator("[data-step] button", { hasText: "PAY" }).click();
       await see("[data-payload]", "1250");
+      await page.getByLabel("Id", { exact: true }).fill("fail");
+      await page.reload();
+      await see("[data-payload]", "1250");
+      expect(await page.getByLabel("Id", { exact: true }).inputValue()).toBe("fail");
       await page.locator('[data-child-of="shipping"]').press("Space");
       await see('.on[data-state="packing"]');
       await checkLook(page, "child");
+      await page.reload();
+      await see('.on[data-state="packing"]');
       await page.getByRole("button", { name: "Parent" }).click();
       await see('.on[data-state="shipping"]');
     });

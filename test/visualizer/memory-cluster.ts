@@ -14,7 +14,9 @@ import { watchLeaseMs } from "#visualizer/server/watcher";
 import { eventually } from "#test/support/cluster";
 import { clock as systemClock, random } from "./support.ts";
 
-export async function startInspectedCluster() {
+export async function startInspectedCluster(
+  access: { readonly showValues?: boolean; readonly controls?: boolean } = {},
+) {
   const clock = new ClusterClock();
   const network = new MemoryNetwork({ cluster: "test", defer: clock.defer });
   const members = ["n1", "n2", "n3"];
@@ -46,6 +48,7 @@ export async function startInspectedCluster() {
     clock: { ...systemClock, now: () => systemClock.now() + skippedMs },
     commands: { ...kvCommands(client), ...placementCommands(client) },
     log: { write: () => {} },
+    ...access,
   });
   onTestFinished(async () => {
     await inspector.close();

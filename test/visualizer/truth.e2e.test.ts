@@ -131,10 +131,37 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     const counts = await page.locator('.branches [data-differs="true"]').allInnerTexts();
     expect(counts.reduce((sum, keys) => sum + Number(keys), 0)).toBe(202);
     await checkLaptops("repair");
+    await button("Close the transcript").press("Enter");
+    await page.locator("body :focus").waitFor();
     await open("/p/n1?view=chart");
     await see(/^tree([\da-f]{8})\1\1$/, '[data-fact="tree"]');
     await see(/\d ms/, '[data-fact="lease"]');
     await checkLaptops("facts");
+    await open("?view=chart&machine=exchange");
+    await see(/The last repair, of n\d at .*, fetched 202 keys/);
+  });
+
+  it("kills one follower for a double click", async () => {
+    await open("");
+    await page.locator('[data-health="good"]').waitFor();
+    await button("Kill a follower").click();
+    await see(/Until you heal everything, n\d is dead/);
+    await button("Kill a follower").hover();
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    await button("Heal everything").click();
+    await page.locator('[data-health="good"]').waitFor();
+    await open("?view=log&f=%22was+killed%22");
+    await see("was killed", "[data-note]");
+    expect(await page.locator("[data-note]").count()).toBe(1);
+  });
+
+  it("says that a refused change of the network was not done", async () => {
+    await open("?view=controls");
+    await page.locator('[name="delay"]').fill("-5");
+    await page.locator('[data-control="network"]').click();
+    await see(/Not done: delayMs/);
+    await page.locator('[name="delay"]').fill("0");
   });
 
   it("keeps the level of detail in its link, and says when a linked moment is gone", async () => {
@@ -178,8 +205,17 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await see("Nobody leads demo");
     expect(await page.locator("body").innerText()).not.toContain("Every ensemble has a leader");
     await checkLaptops("outage");
+    const episode = await page.locator('[data-episode="put"]', { hasText: "not confirmed" }).first().boundingBox();
+    expect(episode!.height).toBeLessThan(80);
+    expect(await page.getByLabel("Ensemble", { exact: true }).inputValue()).toBe("demo");
+    await button("Put a key").click();
+    await see("A put to demo failed: n1, n2 and n3 are dead", "[data-episode]");
+    await open("?view=why");
+    await see(/n\d (leads|was elected to lead) demo/, ".why");
     await open("?view=log&f=%22was+killed%22+-n2");
-    await see("Transitions 2");
+    await expect
+      .poll(async () => (await page.locator("[data-note] .whole").allInnerTexts()).slice(0, 2))
+      .toEqual(["n3 was killed", "n1 was killed"]);
   });
 
   it("knows nothing without its inspector", async () => {

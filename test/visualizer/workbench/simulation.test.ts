@@ -47,6 +47,12 @@ it("names a child that was spawned without an id, and a long wait, as the chart 
   expect(new Set(viewOf(simulation).inputs.map(({ name }) => name))).toEqual(new Set(["audit", "30 min"]));
 });
 
+it("names a delay as the chart does, although a part of it has passed", () => {
+  const simulation = simulate({ id: "m", after: { 5000: { actions: "remind" }, 8000: { actions: "expire" } } });
+  simulation.takeTransition(["|xstate.after.8000.m|0"]);
+  expect(labels(simulation)).toEqual(["start", "after 5000 ms", "after 8000 ms"]);
+});
+
 it("a step that throws, or has an invalid payload, is refused and changes nothing", () => {
   const actions = assign({ size: ({ event }) => event["list"].length });
   const simulation = simulate({ on: { add: { actions } } });

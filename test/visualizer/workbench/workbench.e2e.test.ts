@@ -1,7 +1,16 @@
 /** Trying a source file, and seeing what went wrong in an application or a cluster, in a real browser. Source: docs/guides/INSPECTOR.md. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -95,6 +104,48 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.getByText("Saved as").waitFor();
     writeFileSync(file, readFileSync(file, "utf8").replace("event.item", "evnt.item"));
     await page.locator("[data-feedback]", { hasText: "Step 1 throws: " }).waitFor();
+  });
+
+  const path = () => page.locator(".path .step-name").allInnerTexts();
+  async function openCart(): Promise<string> {
+    const file = await openFile(`export const cart = createMachine({ id: "cart", initial: "empty",
+      states: { empty: { on: { add: "full" } }, full: { on: { clear: "empty" } } } });`);
+    await page.locator('[data-searching="false"]').waitFor();
+    return file;
+  }
+  /** The second click of a double click can come after the page has changed. */
+  async function clickAgain(): Promise<void> {
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+  }
+
+  it("gives a typed payload to the clicked transition only", async () => {
+    await openCart();
+    await page.getByLabel("Payload").fill('{"id":7}');
+    await page.locator('[data-edge="empty->full"]').first().dispatchEvent("click");
+    await active("full");
+    await page.locator('[data-input="clear"]').click();
+    await expect.poll(path).toEqual(["start", 'add {"id":7}', "clear"]);
+  });
+
+  it("saves one test for a double click", async () => {
+    const file = await openCart();
+    await page.locator('[data-input="add"]').click();
+    await press("Save as test");
+    await clickAgain();
+    await page.locator('[data-input="clear"]').click();
+    await expect.poll(path).toEqual(["start", "add", "clear"]);
+    expect(readdirSync(join(file, "..")).filter((name) => name.includes(".path-"))).toHaveLength(1);
+  });
+
+  it("goes one step back for each of several quick clicks", async () => {
+    await openCart();
+    for (const event of ["add", "clear"]) await page.locator(`[data-input="${event}"]`).click();
+    await expect.poll(path).toEqual(["start", "add", "clear"]);
+    await press("Step back");
+    await expect.poll(path).toEqual(["start", "add"]);
+    await clickAgain();
+    await expect.poll(path).toEqual(["start"]);
   });
 
   it("opens the invoked and the spawned children of a file from their states, and keeps the parent's path", async () => {
