@@ -32,7 +32,11 @@ export function watchEnvironment(): void {
     note(name, value, set);
     return Reflect.set(target, name, value);
   };
-  process.env = new Proxy(process.env, { get, set });
+  const watched = new Proxy(process.env, { get, set });
+  process.env = watched;
+  // A proxy cannot be cloned.
+  const clone = globalThis.structuredClone;
+  globalThis.structuredClone = (value, options) => clone(value === watched ? { ...value } : value, options);
   syncBuiltinESMExports();
 }
 
@@ -59,5 +63,7 @@ export function allVariables(): [name: string, value: string | undefined][] {
 
 /** Lists the values that the user's code has seen, or returns undefined in a process that has not watched it. */
 export const seenValues = (): readonly string[] | undefined => (isWatched ? [...seen] : undefined);
+
+export const countSeen = (): number => seen.size;
 
 export const isPublicVariable = (name: string): boolean => publicName.test(name);

@@ -73,6 +73,8 @@ export class Executor {
   steps = 0;
   /** The ids of the transitions whose guards have read the context. */
   readonly readsContext = new Set<string>();
+  /** The fields of payloads for which the search has left out a value, because it holds a secret. */
+  readonly withheld = new Set<string>();
   /** The invariants that have not failed yet. The search treats each as a guard, with an id like a transition's. */
   readonly invariants: Map<string, Invariant>;
   readonly #stepper: Stepper;
@@ -205,8 +207,11 @@ export class Executor {
   /** Takes a step. Returns null if it is impossible. */
   run(parent: Reached | null, action: Action): Executed | null {
     this.steps += 1;
-    for (const sample of action.one.samples.values())
-      if ("value" in sample && this.#secrets?.areIn(sample.value)) return null;
+    for (const [path, sample] of action.one.samples)
+      if ("value" in sample && this.#secrets?.areIn(sample.value)) {
+        this.withheld.add(path);
+        return null;
+      }
     this.tracer.comparisons = [];
     this.#guards = [];
     this.#checks = [];

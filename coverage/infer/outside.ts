@@ -12,7 +12,8 @@ import { identifiersIn, namesIn, partsOfGuard, syntaxOfMachine } from "./functio
 import { nameOf, namesAlong, nodesIn, ownNodesOf, parseFunction, type Syntax } from "./syntax.ts";
 import { isBuiltInGuard } from "#common/xstate-internals";
 import { isClock } from "#common/time-marks";
-import { hasText } from "../values.ts";
+import type { Secrets } from "../secrets.ts";
+import { hasText, isSet } from "../values.ts";
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(" "));
 const pureGlobals =
@@ -61,11 +62,13 @@ const isNamespace = (value: unknown): boolean =>
  * @param files the nodes of the machine's source files
  * @param knowsNamespaces whether a function of `import * as` counts as a plain one. The stubs in written tests depend
  *   on its counting as a method.
+ * @param secrets the values that no payload may contain. A constant that holds one counts as a read of the process.
  */
 export function outsideTest(
   machine: AnyStateMachine,
   files: readonly Syntax[],
   knowsNamespaces = false,
+  secrets?: Secrets,
 ): (guard: unknown) => boolean {
   const nodes = [...syntaxOfMachine(machine), ...files];
   const changes = nodes.map(changedBy);
@@ -76,6 +79,9 @@ export function outsideTest(
   const fields = new Set(
     changes.flatMap((names) => names.filter((_, at) => /^(context|input)$/.test(names[at - 1] ?? ""))),
   );
+
+  const isSecret = (value: unknown): boolean =>
+    (Object(value) !== value || Array.isArray(value) || isSet(value)) && secrets?.areIn(value) === true;
 
   /** @param isMethod whether the function belongs to an object, whose state it can keep in `this` or in its closure */
   const reads = (run: unknown, isMethod: boolean, seen: Set<unknown>, depth: number): boolean => {
@@ -92,7 +98,7 @@ export function outsideTest(
       if (root.endsWith("import_meta__") || values.some(types.isProxy)) return true;
       const value = values.at(-1);
       if (typeof value === "function" && pureMethods.has(rest.at(-1) ?? "")) return false;
-      if (variables.has(root)) return true;
+      if (variables.has(root) || values.some(isSecret)) return true;
       // The application supplies what is still missing, and what was guessed for a factory's arguments.
       if (value === undefined) return depth === 0 || isAccessor || rest.length > 0;
       if (typeof value === "function" && hasText(value)) return true;

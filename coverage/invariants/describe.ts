@@ -3,7 +3,7 @@ import { formatStubs } from "../chart.ts";
 import type { InvariantCheck, PlanStep, PlanTest } from "../plan/plan.ts";
 import { anything, isLong, isRecord, isWritable, literal, loosened } from "../values.ts";
 import { isOutsideRead } from "./unseen.ts";
-import { Secrets } from "../secrets.ts";
+import { Secrets, withoutSecretData } from "../secrets.ts";
 
 export interface InvariantReport extends Omit<InvariantCheck, "violations"> {
   readonly violations: readonly {
@@ -38,7 +38,7 @@ function stepText(step: PlanStep, actors: ReadonlyMap<string, string>): string {
   if (step.kind === "send") return `send ${payloadCode(step.event)}`;
   if (step.kind === "advance") return `wait ${step.ms} ms`;
   const verb = "error" in step.outcome ? "fails with" : "snapshot" in step.outcome ? "emits" : "resolves with";
-  return `${actors.get(step.child) ?? step.child} ${verb} ${payloadCode(Object.values(step.outcome)[0])}`;
+  return `${actors.get(step.child) ?? withoutSecretData(step.child)} ${verb} ${payloadCode(Object.values(step.outcome)[0])}`;
 }
 
 /** A history of whole contexts has exponentially many paths, so only this many long parts are printed in part. */

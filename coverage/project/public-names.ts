@@ -34,7 +34,7 @@ export function namesInSource(files: readonly string[], models: readonly Model[]
   };
 }
 
-/** Every key is a name. A string is one only in the structure of a chart, such as an id, a tag or an action's type. */
+/** Every key but a delay is a name. A string is one only in the structure of a chart, such as an id, a tag or an action's type. */
 function namesIn(value: unknown, isStructure: boolean, seen: Set<unknown>, parentKey = ""): string[] {
   if (typeof value === "string") return isStructure ? [value] : [];
   if (typeof value !== "object" || value === null || seen.has(value)) return [];
@@ -42,8 +42,9 @@ function namesIn(value: unknown, isStructure: boolean, seen: Set<unknown>, paren
   if (isMachine(value)) return namesIn([value.config, value.implementations], true, seen);
   if (!Array.isArray(value) && !isPlain(value)) return [];
   const isValue = (key: string): boolean => valueKeys.has(key) && parentKey !== "states" && parentKey !== "on";
+  const isDelay = (key: string): boolean => parentKey === "after" && Number.isFinite(Number(key));
   return Object.entries(value).flatMap(([key, part]) => [
-    key,
+    ...(isDelay(key) ? [] : [key]),
     ...namesIn(part, isStructure && !isValue(key), seen, key),
   ]);
 }

@@ -5,10 +5,29 @@ import type { SearchedPlan } from "../plan/plan.ts";
 import { Secrets } from "../secrets.ts";
 import { anything, isRecord, quoted } from "../values.ts";
 
+function keysIn(value: unknown, seen = new Set<unknown>()): string[] {
+  if (seen.has(value) || !(Array.isArray(value) || isRecord(value))) return [];
+  seen.add(value);
+  return Object.entries(value).flatMap(([key, part]) => [key, ...keysIn(part, seen)]);
+}
+
+/** Lists the names that only a run shows: those of enqueued actions, and the fields of payloads. */
+function namesInTests({ tests }: SearchedPlan): string[] {
+  const steps = tests.flatMap((test) => test.steps);
+  const effects = [...tests.map(({ first }) => first), ...steps.map(({ expect }) => expect)].flatMap(
+    (one) => one.effects,
+  );
+  const payloads = steps.map((step) =>
+    step.kind === "send" ? step.event : step.kind === "settle" && Object.values(step.outcome),
+  );
+  const actions = effects.map(({ type }) => type).filter((type) => type !== "spawn" && type !== "stop");
+  return [...new Set([...actions, ...keysIn([payloads, tests.map(({ input }) => input)])])];
+}
+
 /** @throws QuorateError CONFIG if a test file has a name with a secret, for which no wildcard can stand */
-export function checkNamesIn(text: string, source: string): void {
-  const secrets = Secrets.inData(source);
-  const name = secrets.names().find((one) => text.includes(quoted(one).slice(1, -1)));
+export function checkNamesIn(text: string, plan: SearchedPlan, source: string): void {
+  const secrets = Secrets.inData(source).inSteps();
+  const name = secrets.names(namesInTests(plan)).find((one) => text.includes(quoted(one).slice(1, -1)));
   if (name !== undefined)
     throw new QuorateError(
       "CONFIG",
@@ -18,15 +37,16 @@ export function checkNamesIn(text: string, source: string): void {
 
 export function withoutSecretValues(plan: SearchedPlan, secrets: Secrets): { plan: SearchedPlan; notices: string[] } {
   const notices = new Set<string>();
-  const hide = (value: unknown, place: string, above: readonly unknown[] = []): unknown => {
-    if (!secrets.areIn(value)) return value;
+  const hide = (sought: Secrets, value: unknown, place: string, above: readonly unknown[] = []): unknown => {
+    if (!sought.areIn(value)) return value;
     notices.add(`${place} holds a secret: that value is not compared`);
     if (above.includes(value)) return anything;
-    const inner = (part: unknown): unknown => hide(part, place, [...above, value]);
+    const inner = (part: unknown): unknown => hide(sought, part, place, [...above, value]);
     if (Array.isArray(value)) return value.map(inner);
-    if (!isRecord(value) || secrets.areIn(Object.keys(value))) return anything;
+    if (!isRecord(value) || sought.areIn(Object.keys(value))) return anything;
     return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, inner(part)]));
   };
-  const safe = withExpectedValues(plan, hide);
+  const inSteps = secrets.inSteps();
+  const safe = withExpectedValues(plan, (value, place, isStart) => hide(isStart ? secrets : inSteps, value, place));
   return { plan: notices.size === 0 ? plan : safe, notices: [...notices] };
 }

@@ -75,3 +75,83 @@ it("a variable that nothing reads, a switch and a value in the source are compar
   expect((await generate("plain.js")).code).toBe(0);
   expect(read("plain.coverage.test.js")).toContain('n: 42, DEBUG: "true", LEVEL: "info"');
 });
+
+const machine = (name: string, config: string, constants = ""): void =>
+  write(
+    `${name}.js`,
+    `import { assign, createMachine, enqueueActions, fromPromise } from "xstate";
+    const { env } = process; ${constants}
+    export default createMachine({ id: "${name}", ${config} });`,
+  );
+
+it.each([
+  ["in the guard", "late", "process.env.REGION", ""],
+  ["while the file loads", "early", "region", "const region = env.REGION;"],
+])("a guard that compares a payload with a variable, read %s, is stubbed", async (_, name, operand, constants) => {
+  const value = valueOf(7);
+  vi.stubEnv("REGION", value);
+  const go = `{ guard: ({ event }) => event.place === ${operand}, target: "b" }`;
+  machine(name, `initial: "a", states: { a: { on: { go: ${go} } }, b: {} }`, constants);
+  expect(await generate(`${name}.js`)).toEqual({ code: 0, text: expect.stringContaining("1 only through stubs") });
+  expect(read(`${name}.coverage.test.js`)).not.toContain(value);
+});
+
+it("the items of a list, a padded number and the id of a spawned actor are hidden", async () => {
+  const [first, second, id] = [valueOf(4), valueOf(5), valueOf(6)];
+  for (const [name, value] of Object.entries({ ADMINS: `${first},${second}`, PIN: "090417", JOB: id }))
+    vi.stubEnv(name, value);
+  const go = "enqueueActions(({ enqueue }) => enqueue.spawnChild(fromPromise(() => fetch()), { id: env.JOB }))";
+  machine("parts", `context: { admins: env.ADMINS.split(","), pin: Number(env.PIN) }, on: { go: { actions: ${go} } }`);
+  expect((await generate("parts.js")).code).toBe(0);
+  const { text } = await quorate("check", "parts.js", "--effort", "0.1");
+  expect(text).toContain("*** fails with");
+  for (const value of [first, second, id, "90417"]) expect(read("parts.coverage.test.js") + text).not.toContain(value);
+});
+
+it.each([
+  ["an action", "action", "actions: enqueueActions(({ enqueue }) => enqueue({ type: env.NAME }))"],
+  ["a field of a payload", "field", "guard: ({ event }) => event.headers[env.NAME] === true"],
+])("%s that has its name from the environment gets no test file", async (_, name, transition) => {
+  vi.stubEnv("NAME", valueOf(6));
+  machine(name, `on: { go: { ${transition} } }`);
+  expect(await generate(`${name}.js`)).toEqual({ code: 1, text: expect.stringContaining('the name "***"') });
+  expect(() => read(`${name}.coverage.test.js`)).toThrow("ENOENT");
+});
+
+it("a delay from the environment is no name", async () => {
+  vi.stubEnv("TIMEOUT_MS", "5000");
+  machine("delay", 'initial: "a", states: { a: { after: { [Number(env.TIMEOUT_MS)]: "b" } }, b: {} }');
+  expect((await generate("delay.js")).code).toBe(0);
+  expect(read("delay.coverage.test.js")).toContain('advance(5000, { to: "b" })');
+});
+
+it("a small number in the environment takes no limit and no count out of the tests", async () => {
+  machine(
+    "count",
+    `context: { qty: 0, max: Number(env.RETRIES ?? 5) },
+    on: { order: { guard: ({ event }) => event.qty > 2, actions: assign({ qty: ({ event }) => event.qty }) } }`,
+  );
+  vi.stubEnv("RETRIES", "3");
+  expect((await generate("count.js")).code).toBe(0);
+  const file = read("count.coverage.test.js");
+  expect(file).toContain("max: anything");
+  expect(file).toContain('send("order:qty 3", { now: { qty: 3 } })');
+  // This changes the file that the command would write, so --check judges the values of the present one.
+  vi.stubEnv("RETRIES", "2");
+  expect((await generate("count.js", "--check")).code).toBe(0);
+});
+
+it("a machine's file can clone the environment", async () => {
+  const value = valueOf(9);
+  vi.stubEnv("HOOK", value);
+  machine("cloned", "context: { hook: structuredClone(process.env).HOOK }");
+  expect((await generate("cloned.js")).code).toBe(0);
+  expect(read("cloned.coverage.test.js")).toContain("hook: anything");
+});
+
+it("the report says that a limit from the environment has no test", async () => {
+  vi.stubEnv("MAX_SIZE", "2719");
+  machine("limit", "on: { upload: { guard: ({ event }) => event.size <= max } }", "const max = Number(env.MAX_SIZE);");
+  expect((await generate("limit.js")).text).toContain("no test sends a value from the environment as size");
+  expect(read("limit.coverage.test.js")).not.toContain("2719");
+});
