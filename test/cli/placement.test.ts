@@ -107,10 +107,12 @@ describe("one lost node", () => {
 });
 
 describe("two lost nodes", () => {
-  const { cluster, quorate } = useCommandLine("pinned");
+  const { cluster, quorate } = useCommandLine("orders");
 
   it("recover --all recovers each ensemble that has lost its majority, and --accept ends the problem of a pinned one", async () => {
-    await createOrders(quorate);
+    for (const words of ["cluster create-ensemble pinned --members n1,n2,n3", "kv put orders k v"])
+      expect((await quorate(words)).code).toBe(0);
+    await healthy(quorate);
     for (const node of ["n1", "n2"]) await cluster().kill(node);
     await vi.waitFor(async () => {
       expect((await quorate("cluster recover --all")).err).toMatch(/only member of orders, pinned, root.*add --yes/);
@@ -122,7 +124,7 @@ describe("two lost nodes", () => {
     ]);
     expect((await quorate("kv get orders k")).out).toContain("v");
     expect((await quorate("cluster health")).out).toContain("ensemble pinned has 1 of 3 replicas");
-    expect((await quorate("cluster members pinned --accept")).code).toBe(0);
+    expect(await quorate("cluster members pinned --accept")).toMatchObject({ code: 0, err: "" });
     expect((await quorate("cluster health")).out).not.toContain("ensemble pinned");
     expect(await quorate("cluster place orders --replicas 2 --timeout 1s")).toMatchObject({
       out: "",

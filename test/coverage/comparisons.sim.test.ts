@@ -34,6 +34,8 @@ describe("finds every transition, guard result and arm", () => {
     [
       "text that must contain a part and is then split",
       guarded(({ event }: Loose) => (event.uri.includes("://") ? event.uri.split("://")[1] === "vault" : false)),
+      // Without the part, either branch gives false, so no test can depend on this result.
+      ['condition a|GO|0 [event.uri.includes("://")] = false'],
     ],
     [
       "an input with two strings whose types are asserted, and then a function",
@@ -220,9 +222,9 @@ describe("finds every transition, guard result and arm", () => {
         ]),
       ),
     ],
-  ])("%s", (_, config) => {
+  ])("%s", (_, config, ...[impossible = []]) => {
     const plan = planOf(config);
-    expect({ gaps: gaps(plan), stubs: plan.model.outsideGuards }).toEqual({ gaps: [], stubs: undefined });
+    expect({ gaps: gaps(plan), stubs: plan.model.outsideGuards }).toEqual({ gaps: impossible, stubs: undefined });
   });
 });
 

@@ -186,6 +186,6 @@ it("finds only violations that replay, on random machines", () => {
 
 it("refuses an invariant that is no function, and names an unknown option", () => {
   expect(() => defineModel(counter(1), { invariants: () => true } as never)).toThrow(/functions by name/);
-  const { notices } = planWithSearch(defineModel(counter(1), { invariant: 1, limits: { depth: 1 } } as never)).coverage;
-  expect(notices.join()).toMatch(/option "invariant" does not exist.*limit "depth" does not exist/);
+  expect(() => defineModel(counter(1), { invariant: 1 } as never)).toThrow(/no option "invariant".*"invariants"/);
+  expect(() => defineModel(counter(1), { limits: { depth: 1 } } as never)).toThrow(/"depth"/);
 });

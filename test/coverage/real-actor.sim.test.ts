@@ -106,7 +106,8 @@ it("sees what real actors see, on random charts with timers, delayed events, eve
     const machine = timedMachine(random, pending);
     const visited = new Set<string>();
     const invariants = { noted: (now: AnyMachineSnapshot) => visited.add(textOf(now)).size > 0 };
-    const { rules, faults } = searchFaults(defineModel(machine, { internal: ["own", "late"], invariants }));
+    const internal = ["own", "late"].filter((type) => machine.events.includes(type));
+    const { rules, faults } = searchFaults(defineModel(machine, { internal, invariants }));
     expect(
       faults.flatMap(({ doubts }) => doubts),
       `seed ${seed}`,

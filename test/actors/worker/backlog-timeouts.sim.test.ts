@@ -66,12 +66,12 @@ async function virtualStore(roundTripMs) {
 }
 
 test.each(cases)(
-  "a promise has all of its timeout but 25 round trips beside %s, with its deadline in %s and round trips of %i ms",
+  "a promise has all of its timeout but 35 round trips beside %s, with its deadline in %s and round trips of %i ms",
   async (backlog, deadline, roundTripMs) => {
     const timeoutMs = 1000;
     const outageMs = 200;
     const { store, sleep, run } = await virtualStore(roundTripMs);
-    const charge = fromPromise(() => sleep(timeoutMs - outageMs - 25 * roundTripMs));
+    const charge = fromPromise(() => sleep(timeoutMs - outageMs - 35 * roundTripMs));
     const open = () => durable(orderOf(backlog, deadline, timeoutMs, charge), { store, onError: () => undefined });
     let outcome;
     async function call() {

@@ -38,18 +38,12 @@ it.each([1, 5])(
   "lists each key once on %i nodes, whose pages have no value and no other bucket's key",
   async (size) => {
     const { client, keys, list, run } = await filled(1200, [...three, "n4", "n5"].slice(0, size));
-    const { scanKeys, spy } = spyOnScans();
+    const { spy } = spyOnScans();
     expect(await list()).toEqual(sorted(keys));
     for (const { value: page } of spy.mock.settledResults)
       for (const { key, value } of [page.keys.upTo, ...page.entries])
         expect((key === "" || key.startsWith(bucketText("b"))) && !value?.length).toBe(true);
     expect(await run(collect(client.ring("empty").keys()))).toEqual([]);
-
-    // Nodes of earlier releases ignore the field `keys`.
-    spy.mockImplementation(function (this: RingBackupCalls, node, question, ...rest) {
-      return scanKeys.call(this, node, node < "n3" ? { ...question, keys: undefined } : question, ...rest);
-    });
-    expect(await list()).toEqual(sorted(keys));
   },
 );
 

@@ -18,11 +18,11 @@ export async function startRing(names: readonly NodeName[], options: RingCluster
   };
   const cluster = new TestCluster(names, { ...options, vnodes, stepMs: 1 });
   await startNodes(cluster, ...names);
-  const isReady = (name: NodeName): boolean =>
-    cluster
-      .member(name)
-      .node.status()
-      .problems.every(({ kind }) => options.store !== undefined && kind.startsWith("ring"));
+  const isReady = (name: NodeName): boolean => {
+    const { problems, peers } = cluster.member(name).node.status();
+    // A store of the test may be a problem for good.
+    return options.store === undefined ? problems.length === 0 : peers.some(({ ensemble }) => ensemble !== "root");
+  };
   if (Object.keys(cluster.declared).length > 0) await cluster.until(() => names.every(isReady));
   return cluster;
 }

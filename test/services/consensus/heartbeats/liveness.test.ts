@@ -10,8 +10,8 @@ const three = ["n1", "n2", "n3"];
 const manyEnsembles = process.env["QUORATE_FULL"] === undefined ? 24 : 1000;
 const named = (count: number): string[] => Array.from({ length: count }, (_, n) => `e${n}`);
 
-async function clusterOf(count: number): Promise<TestCluster> {
-  const cluster = new TestCluster(three, { ensembles: named(count), traces: true });
+async function clusterOf(count: number, settings = {}): Promise<TestCluster> {
+  const cluster = new TestCluster(three, { ensembles: named(count), traces: true, settings });
   cluster.start();
   await cluster.until(() => named(count).every((ensemble) => cluster.leader(ensemble) !== undefined));
   await cluster.result(internalsOf(cluster.client().admin).setPaused(true));
@@ -43,12 +43,12 @@ describe("at rest", () => {
     const [few, many] = [await clusterOf(8), await clusterOf(manyEnsembles)];
     const cost = await costOf(few, 2000);
     expect(await costOf(many, 2000)).toEqual(cost);
-    expect(Object.keys(cost.messages)).toEqual(["beat", "beatReply"]);
+    expect(Object.keys(cost.messages).toSorted()).toEqual(["beat", "beatReply"]);
     expect(cost.steps).toEqual({});
   });
 
-  it("leaders read alone, under the lease that beats have granted", async () => {
-    const cluster = await clusterOf(8);
+  it("leaders read alone, if they trust the lease that beats have granted", async () => {
+    const cluster = await clusterOf(8, { trustLease: true });
     await cluster.put("k", "v", { ensemble: "e0" });
     await cluster.clock.advance(2000);
     cluster.counts.clear();

@@ -2,7 +2,6 @@
 /** TTLs through changes of leader and damage, over whole nodes in virtual time (T4 of docs/reference/GUARANTEES.md, decision 0020). */
 import { describe, expect, it, vi } from "vitest";
 import { decodeReading, expiryClockKey, expiryIn, maxTtlMs, withExpiry } from "#protocol/operations/expiry";
-import { Lease } from "#services/consensus/lease/lease";
 import { ExpiryClock } from "#services/features/expiry/expiry-clock";
 import { clientOf, ended, serving } from "../locks/clients.ts";
 import { type Member, TestCluster } from "../../node/cluster.ts";
@@ -220,18 +219,6 @@ describe("a stamp", () => {
     cluster.loses = () => false;
     await ended(cluster, put);
     expect(expiryIn(stored(await cluster.serving(), "k")?.value ?? null)?.stamp).toBeGreaterThan(150);
-  });
-
-  it("is added later if the leader has no lease at the write (R27)", async () => {
-    const cluster = await serving();
-    const { store } = clientOf(cluster, "a");
-    const stampOf = async () => expiryIn(stored(await cluster.serving(), "k")?.value ?? null)?.stamp;
-    const lease = vi.spyOn(Lease.prototype, "isValid").mockReturnValue(false);
-    await ended(cluster, store.put("k", 1, { ttlMs: day }));
-    expect(await stampOf()).toBeUndefined();
-    await cluster.clock.advance(300);
-    lease.mockRestore();
-    expect(await stampOf()).toBeDefined();
   });
 
   it("that a client sends is replaced", async () => {

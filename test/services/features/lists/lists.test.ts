@@ -128,11 +128,13 @@ describe("a list", () => {
   });
 
   it("says that a key is gone only when a quorum of this epoch has its tombstone", async () => {
-    // With copied epochs, the followers' copies would settle the tombstone before the list.
-    const cluster = await serving(["copied-epochs", "exact-copies"]);
+    const cluster = await serving();
     const a = clientOf(cluster, "a").store;
     await ended(cluster, a.put("k", 1));
     await ended(cluster, a.delete("k"));
+    // The follower's copy of the new leader would settle the tombstone before the list (R17).
+    cluster.loses = (_, { sender, messages }) =>
+      cluster.states()[sender] !== "leading" && messages.some(({ type }) => type === "exchange");
     cluster.kill((await cluster.serving()).name);
     await cluster.serving();
     await cluster.clock.advance(500);

@@ -84,11 +84,9 @@ async function servingKeyspace(): Promise<TestCluster> {
 }
 
 /** @param lacking the features that the nodes with fixed members do not announce. */
-export async function serving(lacking: readonly string[] = []): Promise<TestCluster> {
+export async function serving(): Promise<TestCluster> {
   if (isOnKeyspace) return servingKeyspace();
   const cluster = new TestCluster(["n1", "n2", "n3"]);
-  const features = cluster.versions.features.filter((name) => !lacking.includes(name));
-  cluster.versions = { ...cluster.versions, features };
   cluster.start();
   await cluster.serving();
   return cluster;

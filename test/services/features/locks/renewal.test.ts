@@ -102,12 +102,12 @@ it("a claim that has not heard of its grant before a recovery gets a new one", a
 });
 
 it("a renewal of a gateway is one request (L11)", async () => {
+  const { cluster, renew } = await begin();
   let requests = 0;
-  const { renew } = await begin((message) => {
-    if (message.type === "request") requests += 1;
-    return message;
-  });
-  requests = 0;
+  cluster.loses = (_, { sender, messages }) => {
+    if (sender === "alice") requests += messages.filter(({ type }) => type === "request").length;
+    return false;
+  };
   expect([await renew(), requests]).toEqual(["ok", 1]);
 });
 
