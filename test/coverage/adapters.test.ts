@@ -29,6 +29,11 @@ it.each<[string, Partial<Sut>, RegExp]>([
   ["an observation that is true", { states: { form() {} }, observe: () => true }, /observe returned true/],
   ["an observation of undefined values", { observe: () => ({ title: undefined }) }, /no checks/],
   ["an expected value that is not observed", { states: { form() {} }, expected: () => ({ title: "a" }) }, /title/],
+  [
+    "expected states that are not observed",
+    { states: { form() {} }, expected: ({ states }) => ({ states }) },
+    /states/,
+  ],
 ])("%s is an error", async (_, checks, message) => {
   const plan = planOf(survey);
   await expect(runPath(plan, plan.tests[0]!, { ...idle, ...checks })).rejects.toThrow(message);
