@@ -14,6 +14,8 @@ export interface ClusterIdFilterOptions {
   readonly log: Log;
   /** Called with a batch that another cluster sent to this node's peer channel. */
   onForeignBatch(batch: Batch): void;
+  /** Whether to accept a batch although it is from another cluster. */
+  isExempt(batch: Batch): boolean;
 }
 
 /** Each foreign cluster is logged at most once in this interval. */
@@ -65,8 +67,9 @@ export class ClusterIdFilter {
    * Whether to accept a batch. It is always accepted if its sender or this node has no cluster id, as is the case for a client or a node that has not
    * joined yet.
    */
-  #isOwn({ cluster, sender }: Batch): boolean {
-    if (cluster === this.#id || cluster === "" || this.#id === "") return true;
+  #isOwn(batch: Batch): boolean {
+    const { cluster, sender } = batch;
+    if (cluster === this.#id || cluster === "" || this.#id === "" || this.#options.isExempt(batch)) return true;
     this.#refused += 1;
     this.#report(cluster, sender);
     return false;
