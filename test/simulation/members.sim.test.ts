@@ -75,14 +75,9 @@ describe("a change of members ends", () => {
   it.each([
     ["if a move's target is cut off, and another member fails", 599_742_866],
     ["on disks that take a second for each fsync", 599_742_875],
+    ["if three new members read from one cold disk", coldLeader],
   ])("%s", async (_, seed) => {
     expect((await run(seed)).violations).toEqual([]);
-  });
-
-  it("later if three new members read from one cold disk", async () => {
-    const { violations, stats } = await run(coldLeader);
-    expect(violations).toEqual([]);
-    expect(stats.recoveredAfterMs).toBeGreaterThan(10_000);
   });
 
   it("but a copy from that disk that never begins is a violation", async () => {

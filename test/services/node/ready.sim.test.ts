@@ -91,8 +91,9 @@ it("a node stays ready while root adds a node that has joined, and only that nod
 
 it("a member stays ready while a proposal waits for nodes that do not run", async () => {
   const cluster = new TestCluster(["n1", "n2", "n3"], { members: ["n1"] });
-  cluster.start(["n1"]);
-  await cluster.serving();
+  cluster.start();
+  await cluster.until(() => ["n1", "n2", "n3"].every((name) => problems(cluster, name).length === 0));
+  cluster.loses = (_, { messages }) => messages.some((message) => "ensemble" in message && message.ensemble === "demo");
   const changes = ["n2", "n3"].map((peer) => ({ op: "add", peer }) as const);
   cluster.member("n1").node.changeMembers("demo", changes, () => undefined);
   await cluster.clock.advance(1000);

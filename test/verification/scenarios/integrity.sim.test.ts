@@ -450,7 +450,7 @@ describe("P21: a reaped key stays away", () => {
     // Of an earlier epoch it may go.
     s.cluster.crash(leader);
     await s.leader(leader);
-    s.cluster.start(leader);
+    await restart(s, leader);
     await s.until("everybody has reaped it", () =>
       s.cluster.nodeNames.every((name) => heldAt(s, name, "k") === "absent"),
     );

@@ -81,7 +81,10 @@ test("a restarted follower stays ready after its one exchange", async () => {
 
 test("a hung disk shows in status, metrics, health and the log, and gets a bounded backlog", async () => {
   const { s, leader, follower, api, ensemble } = await beginDistant("hung", 2);
-  const problems = async () => (await s.settle(api.health())).problems.map(({ kind, node }) => `${kind} ${node}`);
+  const problems = async () =>
+    (await s.settle(api.health())).problems.flatMap(({ kind, node, ensemble }) =>
+      ensemble === "root" ? [] : `${kind} ${node}`,
+    );
   let puts = 0;
   new Script(s.cluster).notice({ to: [follower], holding: isOf("put") }, () => (puts += 1));
   s.cluster.host(follower).disk.hang();

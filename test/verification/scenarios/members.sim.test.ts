@@ -375,7 +375,7 @@ describe("P12: views are validated, one change at a time", () => {
     ["nothing", [], "INVALID_ARGUMENT"],
     ["all members removed", ["-n1", "-n2", "-n3"], "INVALID_ARGUMENT"],
     ["one peer twice", ["+n4", "+n4"], "INVALID_ARGUMENT"],
-    ["a second peer of one node", ["+n1#2"], "INVALID_ARGUMENT"],
+    ["a second peer of one node", ["+n1#2"], "NOT_IN_CLUSTER"],
     ["a member that is one already", ["+n4", "+n1"], "ALREADY_MEMBER"],
     ["a stranger removed", ["-n4"], "NOT_A_MEMBER"],
   ] as const)("%s is refused, and nothing changes", async (_, changes, code) => {

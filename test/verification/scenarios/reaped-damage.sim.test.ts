@@ -17,9 +17,11 @@ test.each(cases)("a damaged $object, reaped in $epoch epoch by $nodes members", 
   const rolled = names.find((name) => name !== leader)!;
   await alice.put("gone", "old");
   await alice.put("kept", "here");
+  const allowReaps = new Script(s.cluster).lose({ from: [leader], holding: ({ type }) => type === "reapCheck" });
   if (object === "tombstone") await s.settle(alice.ensemble.delete("gone"));
   await s.wait(100);
   const copy = copyOf(s.cluster, rolled);
+  allowReaps();
   await s.settle(alice.ensemble.delete(object === "value" ? "gone" : "kept"));
   await alice.put("kept", "again");
   await s.until("all have reaped it", () => names.every((name) => heldAt(s, name, "gone") === "absent"));

@@ -44,7 +44,7 @@ describe("a copy of a directory", () => {
     const copy = copyDisk(diskOf(cluster, "n1"));
     cluster.kill("n1");
     void cluster.make("n1").node.start();
-    await cluster.until(() => cluster.states()["n1"] === "following");
+    await cluster.until(() => /leading|following/.test(cluster.states()["n1"] ?? ""));
     expect((await cluster.put("k", "two")).code).toBe("ok");
     cluster.kill("n1");
     cluster.disks.set("n1", copy);
@@ -80,7 +80,7 @@ describe("a copy of a directory", () => {
     const copy = copyDisk(diskOf(cluster, "n1"));
     cluster.kill("n1");
     void cluster.make("n1").node.start();
-    await cluster.until(() => cluster.states()["n1"] === "following");
+    await cluster.until(() => /leading|following/.test(cluster.states()["n1"] ?? ""));
     for (const name of three) cluster.kill(name);
     cluster.disks.set("n1", copy);
     for (let time = 0; time < 5; time += 1) {

@@ -15,8 +15,8 @@ import { seededRandom, type TestCluster } from "../../node/cluster.ts";
 const keys = Array.from({ length: 4000 }, (_, n) => `s/${String(n).padStart(4, "0")}`);
 const page = { start: "", end: "", after: "", reverse: false, values: false, limit: 1 };
 
-async function filled(lacking?: string[]): Promise<{ cluster: TestCluster; store: EnsembleClient }> {
-  const cluster = await serving(lacking);
+async function filled(): Promise<{ cluster: TestCluster; store: EnsembleClient }> {
+  const cluster = await serving();
   const { store } = clientOf(cluster, "a");
   for (let at = 0; at < keys.length; at += 500)
     await ended(cluster, Promise.all(keys.slice(at, at + 500).map((key) => store.put(key, 1))));
@@ -102,18 +102,21 @@ it("a cached page does not show a write that no quorum has (S1)", async () => {
 });
 
 it.each([
-  ["writes old objects again before it lists them", ["copied-epochs", "exact-copies"]],
-  ["lists old objects without a write, if its fixed members have announced copied epochs", []],
-])("a new leader %s (R17)", async (_, lacking) => {
-  const { cluster, store } = await filled(lacking);
+  ["writes old objects again before it lists them", false],
+  ["lists old objects without a write, once a follower has copied it", true],
+])("a new leader %s (R17)", async (_, isCopied) => {
+  const { cluster, store } = await filled();
   await cluster.clock.advance(1000);
+  cluster.loses = (__, { sender, messages }) =>
+    !isCopied && cluster.states()[sender] !== "leading" && messages.some(({ type }) => type === "exchange");
   cluster.kill((await cluster.serving()).name);
   await cluster.serving();
+  await cluster.clock.advance(500);
   const before = cluster.counts.get("put") ?? 0;
   expect(await ended(cluster, store.list({}, { limit: 1000 }).toArray())).toHaveLength(1000);
   const puts = (cluster.counts.get("put") ?? 0) - before;
-  if (lacking.length > 0) expect(puts).toBeGreaterThanOrEqual(1000);
-  else expect(puts).toBe(0);
+  if (isCopied) expect(puts).toBe(0);
+  else expect(puts).toBeGreaterThanOrEqual(1000);
 });
 
 it("a lost object is fetched for a list, and is an error if nobody has it (S4)", async () => {

@@ -83,7 +83,6 @@ async function servingKeyspace(): Promise<TestCluster> {
   return cluster;
 }
 
-/** @param lacking the features that the nodes with fixed members do not announce. */
 export async function serving(): Promise<TestCluster> {
   if (isOnKeyspace) return servingKeyspace();
   const cluster = new TestCluster(["n1", "n2", "n3"]);
