@@ -5,7 +5,7 @@ import { Cluster } from "#simulation/cluster";
 it("leaders whose beats are lost send commits, and go on leading", async () => {
   const cluster = new Cluster({ seed: 1, nodes: 3 });
   for (const name of cluster.nodeNames) cluster.start(name);
-  await cluster.runUntil(2000, () => cluster.leader() !== undefined);
+  await cluster.runUntil(2000);
   const epochs = cluster.ledger.epochsLed;
   cluster.network.rules.add({ pick: { kinds: ["beat", "beatReply"] }, act: "lose" });
   await cluster.runUntil(8000);

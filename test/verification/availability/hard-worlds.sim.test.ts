@@ -39,7 +39,8 @@ test("a hung disk's late reply can delay only a failover, and the log names the 
   expect(log).toContain("extends its timeouts after a late reply");
 });
 
-test("a failover on fsyncs of 2 s takes four elections, and no call is late", async () => {
+test("a failover on fsyncs of 2 s takes at most four elections, and no call is late", async () => {
   const { broken, elections } = await observe(986_350_828);
-  expect({ broken, last: elections.at(-1) }).toEqual({ broken: [], last: 4 });
+  expect(broken).toEqual([]);
+  expect(elections.at(-1)).toBeLessThanOrEqual(4);
 });

@@ -60,7 +60,12 @@ test("candidates without jitter need more elections than a run of many worlds al
   const counts: number[] = [];
   const count = (elections: number): number => counts.push(elections);
   const faults = Array.from({ length: 10 }, () => ({ kind: "leader pauses", ms: 3000 }));
-  await brokenLaws(withSettings({ electionJitterMs: 1 }), { ...plain, roundTripMs: 80, faults }, undefined, count);
+  await brokenLaws(
+    withSettings({ electionJitterMs: 1 }),
+    { ...plain, isFormed: true, roundTripMs: 40, faults },
+    undefined,
+    count,
+  );
   const mean = counts.reduce((sum, elections) => sum + elections) / counts.length;
   expect(500 * mean).toBeGreaterThan(allowedElections(500));
 });
