@@ -143,14 +143,13 @@ export const views: Plant = {
     }),
   seeds,
   judge: "progress",
-  givesAway: { what: "the new member is never taken in", is: ({ stats }) => stats.viewsSettled === 0 },
 };
 
 export const disk: Plant = {
   name: "R31",
   what: "no write is ever overdue",
   edits: [["services/runtime/disk-watch.ts", "++this.#ticks > maxTicks", "ran(false)"]],
-  // The leader's disk hangs: others must lead.
+  // The leader's disk hangs: others must lead. Until then, two epochs have had a leader, with that of `root`.
   run: scripted({ seconds: 4, writeTimeoutMs: 200 }),
   script: (script) =>
     script.at(1500, () => {
@@ -159,7 +158,7 @@ export const disk: Plant = {
     }),
   seeds,
   judge: "progress",
-  givesAway: { what: "a leader whose disk hangs goes on leading", is: ({ stats }) => stats.epochs === 1 },
+  givesAway: { what: "a leader whose disk hangs goes on leading", is: ({ stats }) => stats.epochs <= 2 },
 };
 
 export const beats = [since, sent, left, promise, equal, views, disk];

@@ -8,7 +8,8 @@ const earlyAnswer: Plant = {
   name: "R2 early",
   what: "a read of a busy key does not wait for the quorum of the write that it saw",
   edits: [["services/consensus/leader/chain.ts", "afterLast(then: Waiter): void {", '$& return then(ran("quorum"));']],
-  run,
+  // An epoch check takes as long as the write, and so would hide most early answers.
+  run: (seed) => ({ ...run(seed), settings: { trustLease: true } }),
   seeds,
   judge: "counters",
 };

@@ -136,7 +136,7 @@ const r6: Plant = {
   what: "a deposed leader keeps its rounds, its queue and its lease",
   edits: [...withoutChains, ["machines/peer/leading.ts", '"resign"', "() => ran()"]],
   // One follower misses the commits and stands for election. The leader promises it; the other follower hears nothing of that,
-  // and goes on to acknowledge what the leader still has in its queue, behind reads that wait for an epoch check.
+  // and goes on to acknowledge what the leader still has in its queue.
   run: scripted({
     seconds: 5,
     keys: 3,
@@ -167,7 +167,7 @@ const r6: Plant = {
     }),
   ),
   seeds,
-  judge: "linearizability",
+  judge: /^linearizability|broken invariant: R6/,
 };
 
 const r15Exclusive: Plant = {
