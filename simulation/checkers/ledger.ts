@@ -337,7 +337,7 @@ export class Ledger {
     const last = ledger.inForce.at(-1);
     if (last !== undefined && formatViews(last.views) === formatViews(fact.views)) return;
     if (last !== undefined) last.untilMs = this.#options.nowMs();
-    if (fact.views.length === 1) this.viewsSettled += 1;
+    if (last !== undefined && fact.views.length === 1) this.viewsSettled += 1;
     ledger.inForce.push({ views: fact.views, untilMs: Number.POSITIVE_INFINITY });
   }
 
