@@ -30,6 +30,8 @@ export const expiry: readonly Plant[] = [
       "if (isExpiring(present))",
       "if (isExpiring(present) && ttlMs === undefined)",
     ],
+    // An addition that sets a deadline may join no chain.
+    ["services/features/locks/lock-operations.ts", " || isExpiring(last.value);", ";"],
   ]),
   plant("early", "a leader counts 50 ms that have not passed", [[clock, "this.#origin.atMs + (stamp", "-50 + $&"]]),
 ];
