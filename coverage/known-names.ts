@@ -2,7 +2,7 @@
 import { QuorateError } from "#common/errors";
 import { suggestionFor } from "#common/nearest-name";
 import { checkName } from "./actions.ts";
-import { type Chart, guardName, nodesBelow, readChart } from "./chart.ts";
+import { type Chart, guardName, nodesBelow, readChart, outputThrows } from "./chart.ts";
 import { criteria } from "./criteria.ts";
 import { builtinOf, functionsOfMachine } from "./infer/functions.ts";
 import type { AnyModel } from "./model.ts";
@@ -87,7 +87,9 @@ function checkImplementations(chart: Chart, model: AnyModel): void {
   const code = codeOf(model);
   const guards = Object.keys(chart.machine.implementations.guards);
   const stubs = outsideGuards.filter((name) => !code.includes(/^check\((.+)\)$/s.exec(name)?.[1] ?? "\0"));
-  checkNames("the machine has no guard", stubs, [...chart.stubNames, ...guards, ...guards.map(checkName)]);
+  const isGuard = (name: string): boolean => name !== outputThrows;
+  const known = [...chart.stubNames, ...guards, ...guards.map(checkName)];
+  checkNames("the machine has no guard", stubs.filter(isGuard), known.filter(isGuard));
   const nameOf = (action: unknown): string => (typeof action === "function" ? action.name : guardName(action));
   const effects = Object.keys(reactions).filter((name) => !code.includes(name));
   const builtIn = ["sendTo", "spawn", "stop", "emit", "log"];

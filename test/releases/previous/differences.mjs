@@ -413,6 +413,132 @@ const groups = [
       unhandled: ["write EPIPE"],
     },
   },
+  {
+    kind: "break",
+    reason: "Without a trusted lease, a worker's lists take one more round trip.",
+    tests: {
+      "test/actors/worker/backlog-timeouts.sim.test.ts": [
+        "a promise has all of its timeout but 25 round trips beside many messages, with its deadline in its own state and round trips of 4 ms",
+        "a promise has all of its timeout but 25 round trips beside many messages, with its deadline in its own state and round trips of 10 ms",
+        "a promise has all of its timeout but 25 round trips beside a loop of children, with its deadline in its own state and round trips of 4 ms",
+        "a promise has all of its timeout but 25 round trips beside a loop of children, with its deadline in its own state and round trips of 10 ms",
+        "a promise has all of its timeout but 25 round trips beside a timer behind a fan-out, with its deadline in its own state and round trips of 10 ms",
+      ],
+    },
+  },
+  {
+    kind: "break",
+    reason: "An actor that lacks a field, and a rewrite that chooses no lifetime, are refused.",
+    tests: {
+      "test/system/procedures/ledger.e2e.test.ts": ["notices a lost TTL"],
+      "test/actors/migrate.test.ts": [
+        "A9: an actor that does not fit > keeps its timer as a failing job, until migrate mends it",
+        "A9: a rolling deployment > loses no actor and no timer, and the old processes leave newer actors alone",
+        "A9: a rolling deployment > a new state and delay count from the last step",
+        "A9: a rolling deployment > a timer that has fired does not fire again in the renamed state",
+        "A9: a rolling deployment > a waiting promise and a waiting action go on in the renamed state, with the migrated context",
+        "A9: a rolling deployment > a promise that an old worker runs while its actor is migrated does not run again",
+      ],
+      "test/services/rpc/warnings.test.ts": [
+        "a rewrite warns exactly if it makes an expiring entry permanent, and does not say so",
+      ],
+    },
+  },
+  {
+    kind: "break",
+    reason: "An adapter that cannot fail, an unknown guard and a stale build are errors.",
+    tests: {
+      "test/coverage/reproduction.e2e.test.ts": ["notices that a stubbed guard was removed"],
+      "test/coverage/ways-out.e2e.test.ts": [
+        "tests that fail on the runner's machine do not move to another build in silence",
+      ],
+      "test/coverage/adapters.test.ts": [
+        "a key that is no state is one warning, and an error in a strict run",
+        "a check that returns false is one warning, and an error in a strict run",
+        "a check that resolves to false is one warning, and an error in a strict run",
+        "an observation that is false is one warning, and an error in a strict run",
+        "no checks is one warning, and an error in a strict run",
+        "an empty table of checks is one warning, and an error in a strict run",
+        "an observation without values is one warning, and an error in a strict run",
+      ],
+    },
+  },
+  {
+    kind: "break",
+    reason: "The tests need an ensemble outside any cluster, or a feature that is switched off.",
+    tests: {
+      "test/cli/backup-gaps.e2e.test.ts": [
+        "the ring before finalize > is saved with the newest write of each key, wherever joins have left it",
+        "the ring before finalize > loses only a damaged record, and says so",
+        "a node that is down is named, even if no other node knows its ensemble or has a key of the ring",
+      ],
+      "test/cli/node/health.e2e.test.ts": ["answers /live, /ready and /metrics"],
+    },
+  },
+  {
+    kind: "wrong result",
+    reason: "The page calls a peer unknown, and not gone, while it has no connection.",
+    tests: {
+      "test/visualizer/failures.e2e.test.ts": ["the page of a cluster in trouble > shows a lost connection to NATS"],
+    },
+  },
+  {
+    kind: "wording",
+    reason: "The help, the gateway's reference and a label of the page differ.",
+    tests: {
+      "test/cli/help-examples.e2e.test.ts": [
+        "each command has an example of itself, and a group has only examples of its commands",
+      ],
+      "test/visualizer/tests.e2e.test.ts": [
+        "quorate coverage --report recording, in the inspector > shows how often the tests take each transition, and what none of them takes",
+      ],
+      "test/gateway/reference.test.ts": [
+        "docs/reference/GATEWAY.md is up to date",
+        "docs/reference/gateway.asyncapi.json is up to date",
+      ],
+    },
+  },
+  {
+    kind: "internal",
+    reason:
+      "Records have the newest format, receipts a second key, and peers a copied epoch. The test cluster places its ensembles, and modules have changed.",
+    tests: {
+      "test/coverage/own-charts.e2e.test.ts": [
+        "confirms no fault in any chart of the catalogue",
+        "fails a peer that nothing leads out of its repair",
+      ],
+      "test/coverage/real-peer.e2e.test.ts": [
+        "a real peer does what its chart says > with its store in memory: every case in every state",
+        "a real peer does what its chart says > with its store on disk: every state and transition",
+        "a real peer does what its chart says > over a NATS server: every state",
+      ],
+      "test/machines/states.e2e.test.ts": ["asks for a new state's row in each table over the peer's states"],
+      "test/actors/step/moved-dates.test.ts": [
+        "each move is reported once, and the timer keeps its deadline and its format",
+      ],
+      "test/actors/storage/records.test.ts": [
+        "a receipt > of a finished actor with {} counts for its successor, for a day: true",
+        'a receipt > of a finished actor with {"status":"error"} counts for its successor, for a day: false',
+        'a receipt > of a finished actor with {"src":["kid"]} counts for its successor, for a day: false',
+        'a receipt > of a finished actor with {"at":0} counts for its successor, for a day: false',
+        "a receipt > of release 0.3 counts for an actor of that release, and for its successor until the id starts afresh",
+      ],
+      "test/actors/worker/rate.test.ts": [
+        "a worker without the rate runs the jobs that were stored under it, and the format falls again",
+      ],
+      "test/actors/isolation.test.ts": ["a family works, is measured and is deleted while the other shards are lost"],
+      "test/actors/steps.test.ts": [
+        "A10: space is bounded > keepMs starts after the last job, and receipts outlast it",
+      ],
+      "test/cli/actors-command.test.ts": [
+        "lists, shows, sends to and deletes actors, whose ids and contexts stay text",
+      ],
+      "test/cli/placement.test.ts": [
+        "two lost nodes > recover --all recovers each ensemble that has lost its majority, and --accept ends the problem of a pinned one",
+      ],
+      "test/actors/storage/drops.test.ts": ["a timer waits for a result whose step throws"],
+    },
+  },
 ];
 
 export const differences = groups.flatMap(({ tests, ...group }) =>
