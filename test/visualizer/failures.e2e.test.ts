@@ -284,7 +284,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await see('[data-health="bad"]', "NATS");
       const { code, stdout, stderr } = await cluster.run("cluster", "health");
       expect([code === 0, stdout + stderr]).toEqual([false, expect.stringContaining("NATS")]);
-      await see('.gone[data-cell="peer root n1"]');
+      await see(".cell.absent", /not known|\?/);
       expect(await page.locator(".glance").innerText()).not.toMatch(/Nobody leads|is gone/);
       await checkLook(page, "nats");
       await pictureTabs("nats");
