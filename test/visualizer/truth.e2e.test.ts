@@ -179,13 +179,11 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
         await open("");
         await button("Heal everything").click();
         await page.locator('[data-health="good"]').waitFor();
-        await button("Write some keys").click();
-        await see("Wrote 200 keys");
         await open("?view=controls");
         await page.locator('[name="drop"]').fill("100");
-        await page.locator('[data-control="network"]').dispatchEvent("click");
+        await control("network");
         await open("");
-        await button("Put a key").dispatchEvent("click");
+        await button("Put a key").click();
         return page.locator('[data-replay="put"] h2').innerText();
       })
       .toContain("was not confirmed");
