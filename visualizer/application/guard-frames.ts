@@ -1,5 +1,5 @@
 /**
- * Carries the params of guards over a socket. An inspector of 0.7.0 refuses a further field or type of frame, and would
+ * Carries the params of guards over a socket. An inspector of 0.9.0 refuses a further field or type of frame, and would
  * use up its limit of charts on each new set of params. So a chart is sent twice without params, first under a key that
  * lists its guards with them. No record names that key, so such an inspector ignores it.
  */

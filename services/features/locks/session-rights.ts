@@ -18,7 +18,7 @@ export interface SessionRightsPorts {
   entriesOf(session: string): Iterable<string>;
 }
 
-/** The time that a client with `checksRights` has to release a lock after losing the right to it: its grace period, plus time for the release. */
+/** The time that a client has to release a lock after losing the right to it: its grace period, plus time for the release. */
 const releaseTimeoutMs = 2 * revokedGraceMs;
 
 /** The locks that a session claims without the right, each with the time at which a renewal first showed that. */
@@ -40,7 +40,7 @@ export class SessionRights {
    * Checks a renewal against the user's rights. Returns null if it is allowed, "" if the user may write nothing at all, and otherwise the name of a
    * key or lock that the session has but the user may not write.
    */
-  lacking(session: string, { ttlMs, checksRights = false }: SessionRenewal, writable: Prefixes): string | null {
+  lacking(session: string, { ttlMs }: SessionRenewal, writable: Prefixes): string | null {
     const before = this.#overdue.get(session)?.sinceMs;
     this.#overdue.delete(session);
     if (writable === allKeys || ttlMs === 0) return null;
@@ -54,7 +54,7 @@ export class SessionRights {
     const sinceMs = new Map(keys.map((key) => [key, before?.get(key) ?? nowMs]));
     this.#forgetSilent(nowMs);
     this.#overdue.set(session, { sinceMs, checkedMs: nowMs });
-    const late = [...sinceMs].find(([, ms]) => !checksRights || nowMs - ms >= releaseTimeoutMs);
+    const late = [...sinceMs].find(([, ms]) => nowMs - ms >= releaseTimeoutMs);
     return late === undefined ? null : nameOfLock(late[0]);
   }
 

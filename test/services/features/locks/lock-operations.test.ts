@@ -198,11 +198,9 @@ describe("a claim", () => {
   it("can still be released after the right to its lock is lost", () => {
     const leader = contended();
     leader.caller = { user: "ann", writable: () => ["other"] };
-    expect([leader.renewHeld("a"), leader.renew("a"), leader.renew("b"), leader.release("c")]).toEqual(
-      Array(4).fill("FORBIDDEN"),
-    );
+    expect([leader.renewHeld("a"), leader.release("c")]).toEqual(["FORBIDDEN", "FORBIDDEN"]);
     expect(leader.command({ do: "release", session: "c", id: "a" })).toBe("FORBIDDEN");
-    expect(leader.renew("b", { checksRights: true })).toEqual({ granted: [], writable: ["other"] });
+    expect(leader.renew("b")).toEqual({ granted: [], writable: ["other"] });
     expect([leader.release("a"), leader.release("b"), leader.notified]).toEqual([
       { state: "released" },
       { state: "released" },
@@ -217,12 +215,7 @@ describe("a claim", () => {
       "LOCK_LOST",
       { state: "lost" },
     ]);
-    expect([next.renew("a"), next.renew("a"), next.acquire("b"), next.acquire("a")]).toEqual([
-      { granted: [] },
-      "LOCK_LOST",
-      "waiting",
-      "unknownSession",
-    ]);
+    expect([next.renew("a"), next.acquire("b"), next.acquire("a")]).toEqual(["LOCK_LOST", "waiting", "unknownSession"]);
     await next.clock.advance(100);
     expect([next.notified, next.renewHeld("b")]).toMatchObject([["b"], { isHeld: true }]);
   });

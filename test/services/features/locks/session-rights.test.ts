@@ -9,7 +9,7 @@ function holding() {
   const clock = new ManualClock();
   const rights = new SessionRights({ clock, claimedBy: () => [lockKey("lock", "job")], entriesOf: () => ["entry"] });
   const lacking = (writable: readonly string[], renewal = {}, session = "s") =>
-    rights.lacking(session, { ttlMs: 3000, knownGrants: [], checksRights: true, ...renewal }, writable);
+    rights.lacking(session, { ttlMs: 3000, knownGrants: [], ...renewal }, writable);
   return { clock, lacking };
 }
 
@@ -24,9 +24,9 @@ it("refuses at once for an entry or without any right, but lets a session end", 
   expect(lacking([], { ttlMs: 0 })).toBeNull();
 });
 
-it("gives only a client that checks its rights the time to release a lock, anew after each loss", () => {
+it("gives a client the time to release a lock, anew after each loss", () => {
   const { clock, lacking } = holding();
-  expect([lacking(["entry"]), lacking(["entry"], { checksRights: false }, "older")]).toEqual([null, "job"]);
+  expect(lacking(["entry"])).toBeNull();
   clock.pass(2 * revokedGraceMs - 1);
   expect([lacking(["entry"]), lacking(["entry"], {}, "other")]).toEqual([null, null]);
   clock.pass(1);

@@ -79,24 +79,12 @@ it("a session ends if one of its entries loses its right", async () => {
   expect((await end(store.list().toArray())).map(({ key }) => key)).toEqual(["a/1"]);
 });
 
-it.each([
-  ["is too old to check its rights", false, 11_000],
-  ["does not release it", true, 32_000],
-])("a client that %s loses its session, on its own side first", async (_, checksRights, withinMs) => {
+it("a client that does not release its lock loses its session, on its own side first", async () => {
   const { cluster, end, setAccess, store } = await secured(all);
   const bus = cluster.network.bus("dave", "1", "dave");
-  const [publish, subscribe] = [bus.publish.bind(bus), bus.subscribe.bind(bus)];
+  const subscribe = bus.subscribe.bind(bus);
   const without = (value: Uint8Array | null, field: string) =>
     toJsonBytes({ ...(fromJsonBytes(value) as object), [field]: undefined });
-  bus.publish = (channel, messages) =>
-    publish(
-      channel,
-      messages.map((one) =>
-        one.type === "request" && one.op === "renew" && !checksRights
-          ? { ...one, value: without(one.value, "checksRights") }
-          : one,
-      ),
-    );
   // The client learns nothing from the answers to its renewals.
   bus.subscribe = (channel, receive) =>
     subscribe(channel, (batch) => {
@@ -111,7 +99,7 @@ it.each([
   expect(
     await end(
       store.acquire("b/job").then(() => lock.isHeld),
-      withinMs,
+      32_000,
     ),
   ).toBe(false);
 });

@@ -8,7 +8,7 @@ export const locks: readonly Break[] = [
     edit: [
       "services/features/locks/locks.ts",
       "const session = this.#sessions.get(command.session, command.by);",
-      "if (!this.isRenewed(command.session, user)) this.renew(command.session, { ttlMs: command.ttlMs, knownGrants: [] }, () => {}, user); $&",
+      "if (this.#sessions.get(command.session, command.by) === undefined) this.renew(command.session, { ttlMs: command.ttlMs, knownGrants: [] }, () => {}, user); $&",
     ],
     test: "test/services/features/locks/lock-operations.test.ts",
   },
