@@ -31,6 +31,8 @@ export interface Draft {
   readonly text: string;
   /** Whether a person has written the text. A text that the page has filled in belongs only to `type`. */
   readonly isTyped?: true;
+  /** Whether the text began as an event's last payload. Another event then shows it, and does not send it at once. */
+  readonly wasFilled?: true;
 }
 
 export const noDraft: Draft = { type: "", text: "" };
@@ -41,7 +43,9 @@ export const noDraft: Draft = { type: "", text: "" };
  * @returns the text to send, or the draft with which the field opens.
  */
 export function afterClick(draft: Draft, type: string, last: string | undefined): string | Draft {
-  if (draft.type === type || (draft.isTyped && draft.text.trim() !== "")) return draft.text;
+  if (draft.type === type) return draft.text;
+  if (draft.isTyped && draft.text.trim() !== "") return draft.wasFilled ? { ...draft, type } : draft.text;
   if (type.endsWith("*")) return { type, text: JSON.stringify({ type: type.slice(0, -1) }) };
-  return last === "" ? "" : { type, text: last ?? "" };
+  if (last === undefined) return { type, text: "" };
+  return last === "" ? "" : { type, text: last, wasFilled: true };
 }

@@ -1,4 +1,5 @@
 /** One simulated actor: the path that the user has clicked, and the guard results that they have chosen. */
+import { isDeepStrictEqual } from "node:util";
 import { type Decisions, leafPaths } from "#coverage/chart";
 import type { AnyModel } from "#coverage/model";
 import { startsOf } from "#coverage/plan/explore";
@@ -80,6 +81,8 @@ export class Simulation {
   /** An empty `json` keeps the input. @throws QuorateError INVALID_ARGUMENT if it is neither empty nor JSON. */
   restart(json: string): void {
     this.inputJson = checkJson(json) || this.inputJson;
+    // A test of a model file can start only with an input of the model.
+    if (isDeepStrictEqual(this.input, this.proposed?.[1])) this.inputJson = "";
     this.#start(this.answers);
   }
 
@@ -205,7 +208,8 @@ export class Simulation {
         this.path.push(applied);
         continue;
       }
-      const problem = applied === undefined ? `is not possible: ${move.label}` : `throws: ${applied.step.error}`;
+      const lack = /^advance( time)?$/.test(move.label) && move.sent === undefined ? "no timer runs" : move.label;
+      const problem = applied === undefined ? `is not possible: ${lack}` : `throws: ${applied.step.error}`;
       this.#kept = moves.slice(at);
       this.notice = `Step ${at} ${problem}. The steps from there on are tried again after your next edit.`;
       return;

@@ -1,7 +1,7 @@
 /** The page sends exactly what the user chose. Source: docs/guides/INSPECTOR.md. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { afterClick, noDraft, typedEvent } from "#visualizer/application/drafts";
+import { afterClick, type Draft, noDraft, typedEvent } from "#visualizer/application/drafts";
 import { emptyForm, withChosenKey, withTypedKey, withVersion } from "#visualizer/cluster/key-form";
 
 it("a typed payload goes with the clicked event, whatever was refused or taken before", () => {
@@ -13,6 +13,14 @@ it("a typed payload goes with the clicked event, whatever was refused or taken b
 it("a payload that the page has filled in goes with no other event", () => {
   expect(afterClick({ type: "PAY", text: '{"cents":1}' }, "ADD", undefined)).toEqual({ type: "ADD", text: "" });
   expect(afterClick({ type: "PAY", text: '{"cents":1}' }, "ADD", "")).toBe("");
+});
+
+it("an edit of one event's last payload is shown again before it goes with another event", () => {
+  const opened = afterClick(noDraft, "ADD", '{"sku":"x1"}') as Draft;
+  const edited = { ...opened, text: '{"sku":"x3"}', isTyped: true } as const;
+  for (const last of ["", '{"item":1}', undefined])
+    expect(afterClick(edited, "REMOVE", last)).toMatchObject({ type: "REMOVE", text: edited.text });
+  expect(afterClick(edited, "ADD", '{"sku":"x1"}')).toBe(edited.text);
 });
 
 it("a wildcard takes its type from the payload, and any other event refuses a foreign type", () => {

@@ -71,6 +71,19 @@ it("a machine that needs an input starts once it has one", () => {
   expect([viewOf(simulation).context, labels(simulation)]).toEqual([{ id: 4 }, ['start {"id":4}']]);
 });
 
+it("the model's own input, when typed, replaces an earlier one", () => {
+  const simulation = new Simulation(defineModel(createMachine({}), { input: { tier: "basic", n: 1 } }), null);
+  simulation.restart('{ "tier": "gold" }');
+  simulation.restart('{ "n": 1, "tier": "basic" }');
+  expect([simulation.inputJson, simulation.input]).toEqual(["", { tier: "basic", n: 1 }]);
+});
+
+it("an edit that removes a timer says so", () => {
+  const before = simulate({ after: { 5: { actions: "tick" } } });
+  before.applyInput("advance", "");
+  expect(simulate({}, before.saved).notice).toContain("Step 1 is not possible: no timer runs.");
+});
+
 it("a click on a transition takes the typed payload, and a timer refuses one", () => {
   const add = { actions: assign({ item: ({ event }) => event["item"] }) };
   const simulation = simulate({ id: "m", on: { add }, after: { 5: { actions: "tick" } } });

@@ -82,7 +82,7 @@ function useDraft(actor: string) {
     const next = afterClick(draft.value, type, last);
     if (typeof next === "string") return void send(type, next);
     draft.value = next;
-    const advice = last === undefined ? `Type a payload if ${type} needs one` : `Check the last payload of ${type}`;
+    const advice = next.text === "" ? `Type a payload if ${type} needs one` : `Check the payload of ${type}`;
     feedback.value = { isGood: true, text: `Not sent yet. ${advice}, then press Enter.` };
     return field.current?.focus();
   };
@@ -126,7 +126,7 @@ export function SendPane() {
           placeholder='Payload, such as { "id": 1 }'
           spellcheck={false}
           value={text}
-          onInput={(event) => (draft.value = { type: opened, text: event.currentTarget.value, isTyped: true })}
+          onInput={(event) => (draft.value = { ...draft.value, text: event.currentTarget.value, isTyped: true })}
           onKeyDown={takeKey}
         />
         {maySend && (
