@@ -17,7 +17,7 @@ interface Flags extends TargetOptions {
 
 export function addCounterCommand(program: Command, terminal: Terminal, connect: Connect): void {
   const group = program.command("counter").description("add to, read and delete counters");
-  group.addHelpText("after", "\nExample:\n  quorate counter add demo visits --ttl 1m\n");
+  group.addHelpText("after", "\nExample:\n  quorate counter add demo visits\n");
   const add = (verb: string, does: string, run: (counter: Counter, flags: Flags) => Promise<number | void>): Command =>
     withTargetOptions(group.command(verb))
       .description(does)

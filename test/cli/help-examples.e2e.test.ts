@@ -66,6 +66,7 @@ const preparations: Record<string, string> = {
   restore: `QUORATE_CLUSTER=demo quorate backup accounts --out monday.backup && gzip -k monday.backup`,
   draw: "mkdir src/machines && cp src/door.js src/door.ts && cp src/door.js src/machines/door.ts",
   inspect: "cp src/door.js src/door.ts",
+  "actors check": "quorate actors check src/order.ts --samples test/order.samples --update",
 };
 
 const recordRun = `import { simulate } from "quorate/simulation";

@@ -40,6 +40,9 @@ const withoutHostFields = (message: PeerMessage): PeerMessage =>
     ? { ...message, body: { kind: "exchanging" } }
     : message;
 
+/** The host stores a copied epoch by itself, so the chart cannot predict that part of the record. */
+const withoutCopiedEpoch = ({ copiedEpoch: _, ...record }: PeerRecord): PeerRecord => record;
+
 export interface RealPeerOptions {
   /** A fresh store for each test, not yet opened; `reopen` gives another one over the same disk. */
   readonly makeStorage: () => Promise<{
@@ -251,7 +254,6 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
         self: "a",
         members,
         modifiers: new Map(),
-        // The host stores a copied epoch by itself, so the chart cannot predict that part of the record.
         distrusted: null,
         firstReq: hostInput.firstReq,
         seed: hostInput.seed,
@@ -383,7 +385,8 @@ export function realPeer(options: RealPeerOptions): Sut & { readonly reopened: (
       if (peer.crashes.length > 0) throw peer.crashes[0];
       const { state, epoch, leader, trusted } = peer.host.gate;
       const sent = peer.sent.splice(0);
-      const facts = peer.storage.isHeld ? undefined : peer.inner.record(label);
+      const record = peer.storage.isHeld ? undefined : peer.inner.record(label);
+      const facts = record && withoutCopiedEpoch(record);
       // Once it has stopped it does not matter whom it followed.
       const where = peer.isStopped || state === "stopped" ? { state: "stopped" } : { state, epoch, leader, trusted };
       return { where, facts, sent: sorted(sent) };

@@ -45,7 +45,12 @@ it.each<[string, Kind, Plant, string]>([
   ["a deleted entry that returns", "entries", (store) => store.put("ledger/entry/stock-0", 0), "0, not absent"],
   ["an entry that nobody wrote", "entries", (store) => store.put("ledger/entry/stray", 0), "stray is 0"],
   ["a TTL that was added", "entries", (store) => store.touch("ledger/entry/stock-50", ledgerTtlMs), "expires in"],
-  ["a lost TTL", "ttls", (store) => store.modify("ledger/ttl/stock-10", same), "expires in Infinity"],
+  [
+    "a lost TTL",
+    "ttls",
+    (store) => store.modify("ledger/ttl/stock-10", same, { ttlMs: undefined }),
+    "expires in Infinity",
+  ],
   ["a shortened TTL", "ttls", (store) => store.touch("ledger/ttl/stock-10", ledgerTtlMs / 2), "expires in"],
   ["an early expiry", "ttls", (store) => store.delete("ledger/ttl/stock-10"), "stock-10 is absent"],
   ["a lost addition", "counters", (store) => store.counter("ledger").add(-1), "came after"],

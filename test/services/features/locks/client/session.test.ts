@@ -84,6 +84,20 @@ it("does not open with a first response that has used half of the lifetime", asy
   expect([opening(), session.isAlive]).toEqual([undefined, true]);
 });
 
+it("opens with a late response only if the same leader has been slow before", async () => {
+  const leader = scriptedLeader();
+  const session = new OpenSession("demo", 3000, leader.ports);
+  outcomeOf(session.open({}));
+  const alive = [];
+  for (const epoch of [5, 6, 7, 7]) {
+    leader.epoch = epoch;
+    await leader.clock.advance(1500);
+    await leader.answer("renew");
+    alive.push(session.isAlive);
+  }
+  expect(alive).toEqual([false, false, false, true]);
+});
+
 it("passes on a grant, and confirms it until the leader has heard that", async () => {
   const { heard, renew } = await opened();
   await renew({ granted: [{ id: "job", token: [5, 2] }] });
