@@ -165,9 +165,9 @@ export const listedStubbed = ({ stubbed = [] }: Report): string[] =>
 export function caveatsOf({ stubbed = [], unreached = 0, criteria }: Report, criterion: string): string {
   const count = stubbed.filter((id) => criterionOf(id) === criterion).length;
   const isPartial = unreached > 0 || criteria.some((one) => one.criterion === "transitions" && one.ratio < 1);
-  // The chart declares all items of these criteria. The search finds those of the others.
+  // The chart declares all items of these criteria. The search finds some or all of the others.
   const isDeclared = /^(states|transitions|guards)$/.test(criterion);
-  return (isPartial && !isDeclared ? ", of those reached" : "") + (count === 0 ? "" : `, ${count} only through stubs`);
+  return (isPartial && !isDeclared ? ", of those found" : "") + (count === 0 ? "" : `, ${count} only through stubs`);
 }
 
 /** Formats the mutation score both with and without the equivalent mutants. */

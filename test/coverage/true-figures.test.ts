@@ -1,4 +1,5 @@
 /** docs/reference/GENERATED_TESTS.md, "What is covered": the search goes as far as it can, and the report says how far. */
+import fc from "fast-check";
 import { expect, it } from "vitest";
 import { defineModel } from "#coverage/coverage";
 import { findModel } from "#coverage/infer/infer-model";
@@ -35,6 +36,26 @@ it.each(["||", "??"])("an input that now replaces a constant through %s needs a 
   expect((await compared(text, planOf(changed, source))).differences).toMatchObject([{ kind: "new" }]);
 });
 
+it.each([
+  ["some", '(one) => one === "closed" || one === "late"'],
+  ["every", '(one) => one !== "closed" && one !== "late"'],
+  ["find", '(one) => one === "closed" || one === "late"'],
+])("each operand in a callback of %s is covered, wherever the deciding element stands", (method, test) => {
+  fc.assert(
+    fc.property(fc.nat(3), fc.nat(3), (before, after) => {
+      const [head, tail] = [before, after].map((count) => '"fine", '.repeat(count));
+      const guard = `({ event }) => Boolean([${head} event.status, ${tail}].${method}(${test}))`;
+      const machine = machineOf(
+        `{ initial: "a", states: { a: { on: { go: { guard: ${guard}, target: "b" } } }, b: {} } }`,
+      );
+      const go = Object.fromEntries(["fine", "closed", "late"].map((status) => [status, { status }]));
+      const plan = planWithSearch(defineModel(machine, { events: { go } }), { cover: ["conditions"] });
+      expect(toText(report(plan))).not.toMatch(/\[one [!=]== /);
+    }),
+    { numRuns: 12 },
+  );
+});
+
 const safe = `{ initial: "shut", states: {
   shut: { on: { open: { guard: ({ event }) => event.code === 7, target: "open" } } },
   open: { on: { close: "shut" } },
@@ -44,10 +65,10 @@ it.each([
   [{ events: { open: { wrong: { code: 1 } } } }, true],
   [{ events: { open: { right: { code: 7 } } } }, false],
   [{ events: { open: { wrong: { code: 1 } } }, unreachable: { "transition *": "nobody knows the code" } }, false],
-])("for the model %j, it is %s that the figures are of those reached", (options, isPartial) => {
+])("for the model %j, it is %s that the figures are of those found", (options, isPartial) => {
   const found = report(
     planWithSearch(defineModel(machineOf(safe), options as object), { cover: ["effects", "conditions"] }),
   );
   for (const text of [toText(found), toHtml(found)])
-    expect(text.match(/of those reached/g) ?? []).toHaveLength(isPartial ? 2 : 0);
+    expect(text.match(/of those found/g) ?? []).toHaveLength(isPartial ? 2 : 0);
 });
