@@ -484,11 +484,8 @@ const groups = [
   },
   {
     kind: "wording",
-    reason: "The help, the gateway's reference and a label of the page differ.",
+    reason: "The gateway's reference and a label of the page differ.",
     tests: {
-      "test/cli/help-examples.e2e.test.ts": [
-        "each command has an example of itself, and a group has only examples of its commands",
-      ],
       "test/visualizer/tests.e2e.test.ts": [
         "quorate coverage --report recording, in the inspector > shows how often the tests take each transition, and what none of them takes",
       ],
