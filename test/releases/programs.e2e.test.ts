@@ -17,12 +17,19 @@ async function programOf(release: string) {
   const { dir, command } = installed();
   const source = readFileSync(join(fixtures, `programs/${release}.ts`), "utf8");
   writeFileSync(join(dir, "program.js"), transformSync(source, { loader: "ts" }).code);
-  const run = async (argument: string): Promise<void> => {
-    const options = { cwd: dir, timeout: 300_000 };
-    const { stdout } = await promisify(execFile)(process.execPath, ["program.js", argument, nats.url], options);
+  const run = async (argument: string, flags: readonly string[] = []): Promise<void> => {
+    const args = [...flags, "program.js", argument, nats.url];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: dir, timeout: 300_000 });
     expect(stdout).toBe("done\n");
   };
   return { dir, command, run };
+}
+
+/** Returns the flags that set a program's clock to the time of a backup. Its finished actors expire a week later. */
+function clockOf(backup: string): string[] {
+  const { time } = JSON.parse(readFileSync(backup, "utf8").split("\n", 1).join());
+  const code = `const now = Date.now; Date.now = () => now() - ${Date.now() - Date.parse(time)};`;
+  return ["--import", `data:text/javascript,${encodeURIComponent(code)}`];
 }
 
 describe.skipIf(findNatsServer() === undefined)("the program", () => {
@@ -44,7 +51,7 @@ describe.skipIf(findNatsServer() === undefined)("the program", () => {
         async (phase) => {
           const { dir, run } = await programOf(release);
           cpSync(join(fixtures, release, "shop"), join(dir, "shop"), { recursive: true });
-          await run(phase);
+          await run(phase, clockOf(join(dir, "shop/all.backup")));
         },
       );
     },
