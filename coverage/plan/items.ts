@@ -3,7 +3,7 @@ import { criteria, type Criterion } from "../criteria.ts";
 import { leafPaths, type Chart, type TransitionInfo } from "../chart.ts";
 import { identifiersIn, syntaxOfMachine } from "../infer/functions.ts";
 import { literalsIn } from "../infer/syntax.ts";
-import { isPlain, join } from "../infer/recording-proxy.ts";
+import { attempt, isPlain, join } from "../infer/recording-proxy.ts";
 import { declaredFor, matches } from "./declared.ts";
 import type { Input } from "./inputs.ts";
 import { isEqual } from "../values.ts";
@@ -45,8 +45,11 @@ export function itemsOf(
   const covered = new Set<string>();
   for (const path of step.visited) covered.add(item.state(path));
   for (const id of step.taken) covered.add(item.transition(id));
-  for (const { transition, condition, value, isDecisive } of step.outcomes)
-    covered.add(item[isDecisive ? "condition" : "guard"](transition, condition, value));
+  for (const { transition, condition, value, isDecisive } of step.outcomes) {
+    const isLimitTaken = condition.endsWith(" its limit") && step.taken.includes(transition);
+    if (!isLimitTaken || before === null || !onlyRepeats(before, step))
+      covered.add(item[isDecisive ? "condition" : "guard"](transition, condition, value));
+  }
   if (before === null || input === null) return [...covered];
   const leaves = leafPaths(before.snapshot.value);
   const declared = input.kind === "send" ? declaredFor(chart, before, input.type) : null;
@@ -59,6 +62,13 @@ export function itemsOf(
     covered.add(cell);
   if (withEffects) for (const id of effectsOf(chart, before, step)) covered.add(id);
   return [...covered];
+}
+
+/** Whether a step has only assigned the values that the context had. A test cannot tell that from a refusal. */
+function onlyRepeats({ snapshot }: World, { world, effects }: Step): boolean {
+  const { context, value } = world.snapshot;
+  if (effects.length > 0 || context === snapshot.context || !isEqual(value, snapshot.value)) return false;
+  return attempt(() => isEqual(context, snapshot.context)) === true;
 }
 
 /**

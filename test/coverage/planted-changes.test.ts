@@ -60,8 +60,15 @@ it("a kind that a guard's helper loses fails a test, unless the report lists its
 
 const row = fc.record({ target: fc.nat(3), limit: fc.option(fc.integer({ min: 2, max: 40 })), adds: fc.nat(2) });
 const rows = fc.array(row, { minLength: 8, maxLength: 8 });
+/** Each digit is the target, or the assigned value, of one row. */
+const rowsOf = (limits: readonly (number | null)[], targets: string, values: string) =>
+  limits.map((limit, n) => ({ target: Number(targets[n]), limit, adds: Number(values[n]) }));
 /** A payload for one of these limits also passes others, which closes their guards early. */
-const manyLimits = [23, 5, 9, 10, 6, 19, 24, 2].map((limit, n) => ({ target: Number("01330002"[n]), limit, adds: 0 }));
+const manyLimits = rowsOf([23, 5, 9, 10, 6, 19, 24, 2], "01330002", "00000000");
+/** The search first reaches `s2` in its last phase. */
+const lateState = rowsOf([39, 35, null, 7, 14, 16, 3, 26], "21311011", "22001211");
+/** The second row changes nothing if it is taken twice. */
+const repeatedValue = rowsOf([4, 35, 38, 16, 34, 20, 9, null], "10101011", "01012012");
 
 it("a changed target, limit or assignment is reported, unless the report lists the transition", async () => {
   const part = fc.constantFrom("target", "limit", "adds");
@@ -77,11 +84,23 @@ it("a changed target, limit or assignment is reported, unless the report lists t
       };
       const changed = all.with(at, { ...all[at]!, [name]: (all[at]![name] ?? 5) + 1 });
       const plan = planOf(machineOf(configOf(all)));
-      const id = `s${Math.floor(at / 2)}|e${at % 2}|0`;
-      const isListed = plan.coverage.items.some((item) => item.id.includes(id) && !item.covered);
+      const itemsOf = (n: number) => plan.coverage.items.filter(({ id }) => id.includes(`s${n >> 1}|e${n % 2}|0`));
+      const isListed = itemsOf(at).some(({ covered }) => !covered);
+      // No test can observe the guard of a self-transition that assigns what every arrival in its state has assigned.
+      const { target, adds } = all[at]!;
+      const arrivals = all.filter((one, n) => one.target === target && itemsOf(n).some(({ covered }) => covered));
+      const isInert = target === at >> 1 && target !== 0 && arrivals.every((one) => one.adds === adds);
+      fc.pre(name !== "limit" || !isInert);
       expect(isListed || (await differences(listedFileOf(plan), configOf(changed))).length > 0).toBe(true);
     }),
-    { numRuns: 25, examples: [[manyLimits, 1, "limit"]] },
+    {
+      numRuns: 27,
+      examples: [
+        [manyLimits, 1, "limit"],
+        [lateState, 4, "limit"],
+        [repeatedValue, 1, "limit"],
+      ],
+    },
   );
 });
 
