@@ -83,6 +83,12 @@ export const locks: readonly Break[] = [
     test: "test/services/features/locks/lock-operations.test.ts",
   },
   {
+    rule: "L6",
+    what: "a guarded write of an absent key needs no tombstone",
+    edit: ["services/consensus/leader/leader.ts", "needsBase && object === null", "false"],
+    test: "test/verification/scenarios/late-guarded-write.test.ts",
+  },
+  {
     rule: "L7",
     what: "a former leader goes on ending sessions",
     edit: ["services/features/locks/lock-operations.ts", "this.#lazyLocks?.close();", ""],
