@@ -153,6 +153,17 @@ it.each([true, false])("a shard that was filled with merge: %s takes no further 
   expect(semaphores).toMatchObject([{ semaphore: name, permits: 4 }]);
 });
 
+it("a merge does not refill a shard whose clients have deleted all its keys", async () => {
+  const { cluster, restore } = await emptiedShard();
+  await restore({ merge: true });
+  await cluster.result(cluster.store.clear({ prefix: "" }));
+  await expect(restore({ merge: true })).rejects.toThrow("has already filled");
+  await expect(restore({ only: ["k__shard1of3"], merge: true })).rejects.toThrow("was not emptied");
+  expect(await cluster.result(cluster.store.list().toArray())).toEqual([]);
+  await restore({});
+  expect(await cluster.result(cluster.store.list().toArray())).not.toEqual([]);
+});
+
 it("a merge keeps the size that a client has given a semaphore since the loss", async () => {
   const { cluster, name, restore } = await emptiedShard();
   await cluster.result(cluster.store.semaphore(name, 1).resize(2));
