@@ -84,13 +84,14 @@ it.each([
   expect(await stored()).toBe(text);
 });
 
-it("a file *.json is read as a configuration is, with exact numbers", async () => {
+it("a file *.json loses its comments only with --type json, and has exact numbers", async () => {
   const put = (text: string) => ["kv put e k --file", save("settings.JSON", text)] as const;
+  const commented = '// ours\n{"id": 12345678901234567891, "a": [1.10,], /* é */}';
   await expectRefusal("JSON has no Infinity", ...put('{"a": Infinity}'));
   await expectRefusal("is not JSON", ...put("retries = 5"));
-  expect(await quorate(...put('// ours\n{"id": 12345678901234567891, "a": [1.10,], /* é */}'))).toMatchObject({
-    err: "",
-  });
+  await expectRefusal("--type json", ...put(commented));
+  expect(await quorate(...put('{"a": "// b"}'))).toMatchObject({ code: 0, err: "" });
+  expect(await quorate(...put(commented), "--type", "json")).toMatchObject({ err: "" });
   expect(await stored()).toEqual({ id: 12345678901234567891n, a: [1.1] });
 });
 
