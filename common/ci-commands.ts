@@ -9,10 +9,13 @@ const escapes = {
   xml: { colon: "&#58;", bracket: "&#91;" },
 };
 
+/** An IPv6 address such as `::1`, `::/0` or `::ffff:10.0.0.1` names no command, so it stays as it is. */
+const commandStart = /^((?:[^\S\n]|\u0085)*):(?=:(?![\d/]|ffff:[\da-f]))/gm;
+
 /** Escapes one character of each command in the given syntax, so that a JSON or XML text keeps its value. */
 export function withoutCommands(text: string, syntax: keyof typeof escapes = "json"): string {
   const { colon, bracket } = escapes[syntax];
-  return text.replaceAll(/^((?:[^\S\n]|\u0085)*):(?=:)/gm, `$1${colon}`).replaceAll(/(##[a-z]*)\[/gi, `$1${bracket}`);
+  return text.replaceAll(commandStart, `$1${colon}`).replaceAll(/(##[a-z]*)\[/gi, `$1${bracket}`);
 }
 
 /** Returns JSON with the same value, on which no terminal, editor or CI runner acts. */

@@ -1,7 +1,7 @@
 /** A write stores what its user meant, or nothing (docs/reference/CLI.md, "quorate kv"). */
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
-import { beforeAll, beforeEach, expect, it } from "vitest";
+import { beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
 import { printTerm } from "#cli/shell/terms";
 import { showValue } from "#services/rpc/values/value-text";
 import { typedValueOf } from "#services/transfer/value-types";
@@ -127,6 +127,14 @@ it("an argument that was not UTF-8 names nothing new, but an existing key can be
   await store.put(key, "x");
   expect((await quorate(`kv get e ${key} --raw`)).out).toBe("x");
   expect(await quorate(`kv delete e ${key}`)).toEqual({ code: 0, out: "deleted\n", err: "" });
+});
+
+it.each(["::1", "::/0", "::ffff:10.0.0.7"])("the IPv6 address %s is listed and exported as it is", async (address) => {
+  await store.put(address, address);
+  onTestFinished(() => store.delete(address));
+  expect((await quorate("kv list e --keys", address)).out).toBe(`${address}\n`);
+  await quorate("kv export e --out", path("addresses.csv"), address);
+  expect(readFileSync(path("addresses.csv"), "utf8")).toContain(`${address},${address},text`);
 });
 
 it("no output has a command for a CI runner, or reorders its line", async () => {
