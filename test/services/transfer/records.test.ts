@@ -55,7 +55,7 @@ it("--type overrides the field, and every field that is left out is named", () =
   });
 });
 
-it.each([null, "", 0, -1, "-1"])("a field ttl with %j means no expiry, and is left out", (ttl) => {
+it.each([null, "", 0, -1, "-1", "false", "FALSE"])("a field ttl with %j means no expiry, and is left out", (ttl) => {
   expect(read({ key: "k", value: 1, ttl })).toEqual({ key: "k", value: 1, said: ['the field "ttl" is not imported'] });
 });
 
