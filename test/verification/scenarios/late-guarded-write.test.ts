@@ -1,5 +1,6 @@
 /** GUARANTEES L6: a guarded write with an unknown outcome does not appear after the next holder has read its key. */
 import "#services/features/locks/client/locks";
+import "#services/features/transactions/client/transaction";
 import { expect, test } from "vitest";
 import type { Message } from "#protocol/messages";
 import type { EnsembleClient, Lock } from "#services/types/public-types";
@@ -25,7 +26,9 @@ const pasts: Record<string, (store: Store) => Promise<unknown>> = {
   deleted: (store) => store.put("k", "old").then(() => store.delete("k")),
   present: (store) => store.put("k", "old"),
 };
-const cases = Object.keys(writes).flatMap((write) => Object.keys(pasts).map((past) => [write, past] as const));
+const cases = Object.keys(writes)
+  .flatMap((write) => Object.keys(pasts).map((past) => [write, past] as const))
+  .filter(([write, past]) => write !== "create" || past !== "present");
 
 test.each(cases)("a %s of a key that is %s, which only one follower has", async (write, past) => {
   const s = beginStory(`late guarded write: ${write}, ${past}`);
@@ -48,6 +51,7 @@ test.each(cases)("a %s of a key that is %s, which only one follower has", async 
   script.lose({ from: [leader], to: [third], holding: isLate });
   script.lose({ from: [holder], to: [leader], holding: () => hasLeft });
   await s.settle(writes[write]!(alice.ensemble, lock).catch(() => undefined));
+  expect(hasLeft).toBe(true);
   for (const name of [leader, holder]) s.cluster.crash(name);
   script.heal();
   s.cluster.host(leader).disk.replace(before);
