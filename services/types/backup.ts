@@ -95,7 +95,8 @@ export interface RestoreOptions extends BackupCallOptions {
   readonly only?: readonly string[] | undefined;
   /**
    * With `only`: fills ensembles or shards that `quorate cluster recover --empty` has emptied since the backup, although
-   * clients use them. An entry of a client stays, and a counter gets the sum. Other targets fail with ENSEMBLE_EXISTS.
+   * clients use them. An entry of a client stays, a deleted key returns, and a counter gets the sum. Other targets
+   * fail with ENSEMBLE_EXISTS.
    */
   readonly merge?: boolean | undefined;
   /** All fencing tokens of the restored ensembles are higher than this one. Default: all that file and cluster know. */

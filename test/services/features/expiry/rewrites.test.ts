@@ -1,10 +1,12 @@
 /** A rewrite never makes an entry permanent, frees it from its session or undoes a `touch`, unless the caller says so (T5). */
+import "#services/features/transactions/client/transaction";
 import { inspect } from "node:util";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startTestCluster, type TestCluster } from "#api/testing";
 import type { EnsembleClient, Keyspace, WriteOptions } from "#services/types/public-types";
 import { codeOf, settings } from "#test/support/test-cluster";
+import { beginStory } from "#test/verification/scenarios/story";
 
 const hour = 3_600_000;
 type Store = EnsembleClient<number> | Keyspace<number>;
@@ -187,4 +189,16 @@ it("the expiresInMs of a transaction's entry can be printed and assigned", async
     version: entry.version,
     expiresInMs: 1,
   });
+});
+
+it("a transaction that copies an entry beside a heartbeat names the remedy at its timeout", async () => {
+  const s = beginStory("a copy beside a heartbeat");
+  const store = s.client().ensemble;
+  await s.settle(store.put("k", "up", { ttlMs: hour }));
+  const copying = store.transaction(async (tx) => {
+    const { value = "" } = { ...(await tx.get("k")) };
+    await store.touch("k", hour);
+    tx.put("k", value, { keepTtl: true });
+  });
+  await expect(s.settle(copying)).rejects.toThrow("use only its value, and keepTtl");
 });
