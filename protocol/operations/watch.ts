@@ -46,11 +46,11 @@ export interface WatchResponse {
   /** The `count` of the last change that was sent to this watch. */
   readonly count: number;
   /** The id of this leader's history. It consists of letters, digits and `-`. */
-  readonly history?: string;
+  readonly history: string;
   /** The position of the last change of any key. If `missed` is set, the position up to which that list is complete. */
-  readonly position?: number;
+  readonly position: number;
   /** The progress of a watch that has received all changes up to `position`. */
-  readonly progress?: Progress;
+  readonly progress: Progress;
   /**
    * The oldest changes that `since` or `inherit` requested, as many as fit into one response. Empty if there are no
    * more, and absent if the leader cannot supply them.

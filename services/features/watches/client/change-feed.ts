@@ -136,8 +136,6 @@ class FeedRead {
 
   async #start(): Promise<Place> {
     const { history, position } = await this.#renew();
-    if (history === undefined || position === undefined)
-      throw invalid(`the leader of ensemble ${this.#ensemble} is too old to keep its changes: upgrade its nodes`);
     return { history, position, after: "" };
   }
 
@@ -165,7 +163,7 @@ class FeedRead {
 
   /** Returns all changes from `place` up to now, or null if the history lacks them. */
   async #replay(place: Place): Promise<{ changes: KeyChange[]; position: number } | null> {
-    const { history, position: last = 0 } = await this.#renew();
+    const { history, position: last } = await this.#renew();
     if (history !== place.history) return null;
     const changes: KeyChange[] = [];
     let { position } = place;
@@ -173,7 +171,7 @@ class FeedRead {
       const renewal = await this.#renew(position);
       if (renewal.history !== history || renewal.missed === undefined) return null;
       changes.push(...missedIn(renewal));
-      position = renewal.position ?? last;
+      ({ position } = renewal);
     }
     return { changes, position };
   }
@@ -182,7 +180,7 @@ class FeedRead {
   async #follow(place: Place): Promise<Advance | null> {
     this.#pushed = [];
     const renewal = await this.#renew(place.position);
-    let { count, position = 0 } = renewal;
+    let { count, position } = renewal;
     if (renewal.history !== place.history || renewal.missed === undefined) return null;
     const changes = missedIn(renewal);
     if (changes.length === 0) {
