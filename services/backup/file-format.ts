@@ -46,6 +46,9 @@ export interface BackupScope {
   readonly isProtected?: true;
 }
 
+/** Files of releases up to 0.9.0 have no `isProtected`, but a gap with these words. */
+const lacksRules = "lacks the cluster's access rules";
+
 export interface BackupHeader extends Partial<BackupScope> {
   readonly quorate: "backup";
   readonly format: number;
@@ -239,7 +242,8 @@ export async function openBackup(source: BackupSource, reading: Reading = {}): P
       if (again !== sha256)
         throw new QuorateError("CORRUPT", `${name} has changed during the restore, which is not complete`);
     }
-    const { omits = allOmissions, access, isProtected } = scope;
+    const { omits = allOmissions, access } = scope;
+    const isProtected = scope.isProtected === true || lacks.some((gap) => gap.includes(lacksRules));
     const rules = { ...(access && { access }), ...(isProtected && { isProtected }) };
     return { ensembles, hasRingEntries, sha256, lacks, omits, ...rules, lines, close: () => file.close() };
   } catch (error) {

@@ -4,9 +4,9 @@
  */
 import { rootEnsemble } from "#protocol/cluster/cluster-state";
 import {
+  isShardCount,
   shardNames,
   keyspaceOf,
-  keyspacesByNames,
   type KeyspaceShards,
   parseShard,
   shardsOf,
@@ -69,6 +69,18 @@ export async function savedEnsembles(backup: CheckedBackup, job: Job): Promise<r
   if (apart.length > 0)
     job.warn(`the file has no whole keyspace for ${someOf(apart)}: each is restored as an ordinary ensemble`);
   return backup.ensembles.map((line) => ({ keyspace: keyspaceOf(line.ensemble, keyspaces) ?? null, ...line }));
+}
+
+/** Finds the complete sets of shards among names. */
+function keyspacesByNames(ensembles: readonly EnsembleName[]): KeyspaceShards {
+  const names = new Set(ensembles);
+  const entries = ensembles.flatMap((name) => {
+    const first = parseShard(name);
+    if (first?.index !== 0 || !isShardCount(first.shards) || names.has(first.keyspace)) return [];
+    const shards = shardNames(first.keyspace, first.shards);
+    return shards.every((shard) => names.has(shard)) ? [[first.keyspace, { shards }] as const] : [];
+  });
+  return Object.fromEntries(entries);
 }
 
 /**

@@ -23,6 +23,15 @@ export function closingKey(sha256: string): string {
 }
 
 /**
+ * Returns the mark of a restore, and those that an interrupted restore of the same file has left if it had other
+ * options, or was of an earlier release.
+ */
+export function marksOf(sha256: string, merges: boolean): { own: string; others: readonly string[] } {
+  const [closing, open] = [closingKey(sha256), unfinishedKey(sha256)];
+  return { own: merges ? open : closing, others: [merges ? closing : open, olderUnfinishedKey] };
+}
+
+/**
  * A restore or a backup sends this as the `version` of requests that compare no version. It needs no field of its own
  * therefore, and leaders of 0.9.0 ignore it.
  */
