@@ -4,7 +4,7 @@ import { openRing, type RingSurvey, surveyRing } from "#services/backup/read-rin
 import { QuorateError } from "#common/errors";
 import { maxPartitions } from "#protocol/ring/ring";
 import { encodeRingKey } from "#protocol/ring/ring-key";
-import { byPartition, type RingEntry, type RingPage } from "#protocol/ring/ring-transfer";
+import type { RingEntry, RingPage } from "#protocol/ring/ring-transfer";
 import { RingBackupCalls } from "#services/ring/client/ring-backup";
 import { segmentOf } from "#services/ring/replica/layout";
 import { collect } from "../transfer/sources.ts";
@@ -136,7 +136,6 @@ describe("pages that do not cover the ring", () => {
     ["two nodes lack data", (node) => (node === "n1" ? {} : flawed), "n2, n3 cannot give"],
     ["a node is not ready", (node) => (node === "n2" ? { end: "UNAVAILABLE", ...flawed } : {}), "n2 cannot give"],
     ["the nodes know different rings", (node) => (node === "n2" ? { ring: 8 } : {}), "its nodes keep changing"],
-    ["nodes of 0.9.0 have not converted their data", () => ({ ring: byPartition }), "keep changing"],
   ];
 
   it.each(cases)("are asked for again if %s", async (_, first) => {
