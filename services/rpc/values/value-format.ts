@@ -5,6 +5,11 @@
 
 /** The maximum nesting depth. A Set takes two levels, and a Map three. */
 export const maxDepth = 100;
+/**
+ * Reads accept two more levels than writes, because clients of 0.1.0 let the members of an innermost Set or Map exceed
+ * `maxDepth`.
+ */
+export const maxReadDepth = maxDepth + 2;
 /** The longest bigint, in bytes of its two's complement. */
 export const maxBigIntBytes = 1024;
 

@@ -4,10 +4,7 @@
  * gigabytes.
  */
 import { type BomString, losesBom } from "#protocol/msgpack";
-import { extensions, maxBigIntBytes, maxDepth } from "./value-format.ts";
-
-/** Reads accept two more levels than writes, because clients of 0.1.0 let the members of an innermost Set or Map exceed `maxDepth`. */
-const maxReadDepth = maxDepth + 2;
+import { extensions, maxBigIntBytes, maxReadDepth } from "./value-format.ts";
 
 /** The bytes of "__proto__". Quorate's clients never write a field of this name, and a decoder would have to rename it. */
 const protoKey = [0x5f, 0x5f, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x5f, 0x5f];
