@@ -34,7 +34,7 @@ export class StoragePart {
   readonly #deps: NodeDeps;
   readonly #ports: StoragePartPorts;
   #outbox: Outbox | null = null;
-  #report: OpenReport = { fresh: true, distrusted: new Map() };
+  #report: OpenReport = { distrusted: new Map() };
   #hasOpened = false;
   #failure: string | null = null;
 

@@ -133,7 +133,7 @@ export async function start(startup: Startup): Promise<Started> {
     writer,
     checkFiles: opened.check,
     recheckFiles: opened.recheck,
-    report: { fresh: blob === undefined, distrusted },
+    report: { distrusted },
     damaged: lost === undefined ? damaged : new Set(contents.ensembles.keys()),
   };
 }

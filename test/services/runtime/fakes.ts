@@ -79,7 +79,7 @@ export class FakeStorage extends BareStorage implements Storage {
   #built: { of: readonly StoredObject[]; index: EnsembleIndex } = { of: [], index: indexOf([]) };
 
   async open() {
-    return { fresh: true, distrusted: new Map<string, string>() };
+    return { distrusted: new Map<string, string>() };
   }
   record(label: string) {
     return this.records.get(label);

@@ -275,7 +275,7 @@ describe("a damaged directory", () => {
     await store.close();
     for (const name of ["facts.a", "facts.b", "high-water"]) rmSync(`${dir}/${name}`);
     const again = make();
-    expect((await again.open()).fresh).toBe(true);
+    expect((await again.open()).distrusted.size).toBe(0);
     await again.close();
     expect((await look()).reason).toBeUndefined();
   });

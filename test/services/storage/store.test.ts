@@ -56,7 +56,8 @@ it("scans the keys before and after a checkpoint as one sequence", async () => {
 it("makes missing parent directories", async () => {
   const dir = makeDir();
   const store = openStorage({ dir: `${dir}/x/y`, backend: "level", ...own });
-  expect((await store.open()).fresh).toBe(true);
+  await store.open();
+  expect(existsSync(`${dir}/x/y/facts.a`)).toBe(true);
   await store.close();
   rmSync(dir, { recursive: true });
 });

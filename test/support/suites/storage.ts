@@ -56,11 +56,11 @@ export function storageSuite(name: string, makeHarness: () => StorageHarness): v
 
     it("reports a fresh start once", async () => {
       const first = harness.store();
-      expect(await first.open()).toEqual({ fresh: true, distrusted: new Map() });
+      expect(await first.open()).toEqual({ distrusted: new Map() });
       await first.close();
       const second = harness.store();
       open.push(second);
-      expect(await second.open()).toEqual({ fresh: false, distrusted: new Map() });
+      expect(await second.open()).toEqual({ distrusted: new Map() });
     });
 
     it("keeps records, objects and tombstones over a restart", async () => {
