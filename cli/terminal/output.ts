@@ -20,11 +20,6 @@ export interface Terminal {
   readonly reserveOut?: () => void;
   /** What standard input is connected to. With `shell`, it belongs to `quorate shell`, which runs the command. */
   readonly stdin?: "terminal" | "redirected" | "shell";
-  /**
-   * Prints a warning once the command has succeeded, unless it has `--json`. A script may parse all of stderr as the
-   * error, or both streams as JSON.
-   */
-  readonly warnAfterwards?: (warning: string) => void;
   /** Receives the code of each error that is printed. */
   readonly onError?: (code: ErrorCode) => void;
   /** Asks a question, and resolves with the answer. It is absent unless a person is at a terminal. */
@@ -94,23 +89,4 @@ export function table(cells: readonly (readonly string[])[]): string {
           .trimEnd()}\n`,
     )
     .join("");
-}
-
-/** Gathers the warnings of a command that succeeds: for `warnAfterwards`, and for the field `warnings` of its report. */
-export class Advice {
-  readonly #terminal: Terminal;
-  readonly #warnings: string[] = [];
-
-  constructor(terminal: Terminal) {
-    this.#terminal = terminal;
-  }
-
-  readonly add = (warning: string): void => {
-    this.#warnings.push(warning);
-    this.#terminal.warnAfterwards?.(warning);
-  };
-
-  report(): { readonly warnings?: readonly string[] } {
-    return this.#warnings.length === 0 ? {} : { warnings: this.#warnings };
-  }
 }
