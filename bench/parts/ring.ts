@@ -67,8 +67,6 @@ export const ringKeys: Part = {
   async measure(turn) {
     const { client } = await turn.startQuorate();
     const bucket = client.ring<Uint8Array>("bench");
-    // Releases before 0.6.0 cannot list keys.
-    if (typeof bucket.keys !== "function") return;
     await untilSettled(client, 3, 0);
     let stored = 0;
     for (const count of [Math.ceil(turn.sizes.dataKeys / 10), turn.sizes.dataKeys]) {
