@@ -64,10 +64,6 @@ function remedyFor({ key }: Command): string {
     : "an addition is safe to repeat only with the same id in the option once";
 }
 
-export function olderLeader(node: string, what: string): string {
-  return `node ${node} runs 0.9.0, which lacks ${what}, so nothing was written: upgrade every node, and then call: quorate cluster finalize`;
-}
-
 export function tooLarge(command: Command, maxMessageBytes: number): string {
   return `${formatCommand(command)} needs more than ${maxMessageBytes} bytes, the most that a message can have: store less`;
 }
