@@ -70,7 +70,7 @@ export function optional<T>(field: Field<T>): Field<T | undefined> {
 }
 
 /** The place of a removed field. Older versions still read it, so `sent` is sent there. A received value is ignored. */
-export function retired(sent: string): Field<undefined> {
+export function retired(sent: string | null): Field<undefined> {
   return { encode: () => sent, decode: () => undefined };
 }
 
