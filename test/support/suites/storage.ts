@@ -54,7 +54,7 @@ export function storageSuite(name: string, makeHarness: () => StorageHarness): v
       return opened();
     }
 
-    it("reports a fresh start once", async () => {
+    it("distrusts no peer at its first start, or at the next", async () => {
       const first = harness.store();
       expect(await first.open()).toEqual({ distrusted: new Map() });
       await first.close();
