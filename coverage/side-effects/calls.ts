@@ -88,10 +88,18 @@ const failedRun: Substitute = ({ error }) => ({ error, status: null, signal: nul
 
 const isNoStandardStream = ([file]: readonly unknown[]): boolean => file !== 1 && file !== 2;
 
-function opensForWriting([, flags]: readonly unknown[]): boolean {
-  const { O_WRONLY = 0, O_RDWR = 0, O_CREAT = 0, O_TRUNC = 0 } = builtinAt("fs.constants") as Record<string, number>;
-  if (typeof flags === "number") return (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) !== 0;
-  return typeof flags === "string" && /[wa+]/.test(flags);
+/** The constants are read at once, because under Jest the wrappers outlive the test file, whose `require` then fails. */
+function writeDetector(): SideEffect["applies"] {
+  const {
+    O_WRONLY = 0,
+    O_RDWR = 0,
+    O_CREAT = 0,
+    O_TRUNC = 0,
+  } = (builtinAt("fs.constants") ?? {}) as Record<string, number>;
+  return ([, flags]) => {
+    if (typeof flags === "number") return (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) !== 0;
+    return typeof flags === "string" && /[wa+]/.test(flags);
+  };
 }
 
 const fileChanges =
@@ -108,6 +116,7 @@ export function sideEffects(): SideEffect[] {
   const lookups = Object.keys(builtinAt("dns") ?? {})
     .filter((name) => /^(lookup|resolve|reverse)/.test(name))
     .join(" ");
+  const opensForWriting = writeDetector();
   const unsent: Substitute = (call) => idle({ ...call, self: call.args[0] });
   return [
     ...calls("fs", fileChanges.replaceAll(/\w+/g, "$&Sync"), nothing, isNoStandardStream),

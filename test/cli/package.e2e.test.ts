@@ -100,6 +100,16 @@ it("the CommonJS build runs a test cluster, also after jest.resetModules(), and 
   expect(await node(withoutModules, "--eval", program)).toBe("stored []");
 });
 
+it("a file opens after the end of a Jest test that has loaded quorate/coverage", async () => {
+  // Jest shares the module fs between test files, and a finished file's require returns nothing.
+  const program = `const fs = require("node:fs");
+    require("quorate/coverage");
+    require("node:module").prototype.require = () => undefined;
+    fs.closeSync(fs.openSync("cache", "w"));`;
+  await node(withoutModules, "--eval", program);
+  expect(existsSync(join(project, "cache"))).toBe(true);
+});
+
 it("quorate/testing refuses to start on timers that were fake when it was loaded", async () => {
   const program = `require("node:test").mock.timers.enable();
     require("quorate/testing").startTestCluster().catch(({ code }) => console.log(code));`;
