@@ -36,7 +36,7 @@ interface ClientLink {
 }
 
 export class InProcessCluster {
-  readonly clientOptions: ClientOptions;
+  readonly clientOptions: ClientOptions & { readonly servers: string };
   readonly #url = testClusterScheme + makeId("t", systemRandom);
   readonly #clock: ClusterClock;
   readonly #settings: Settings;

@@ -25,7 +25,7 @@ export interface TestClusterOptions {
 /** A running test cluster. A call with an unknown node name fails with NOT_IN_CLUSTER. After `stop`, every call but `stop` fails with CLOSED. */
 export interface TestCluster extends AsyncDisposable {
   /** For the code under test: `connect(cluster.clientOptions)`. The options are plain data, and are valid in this thread only. */
-  readonly clientOptions: ClientOptions;
+  readonly clientOptions: ClientOptions & { readonly servers: string };
   /** The same as `connect(cluster.clientOptions)`. */
   connect(): Promise<QuorateClient>;
   /** Returns the running node of that name. A restart creates a new node object. @throws QuorateError CLOSED if the node was killed or stopped. */

@@ -128,6 +128,15 @@ it("a CommonJS project has the types of every entry", async () => {
   expect(paths.filter((path) => path === undefined || !existsSync(join(root, path)))).toEqual([]);
 });
 
+it("the address of a test cluster fits into the environment, as docs/guides/TESTING.md shows", async () => {
+  const program = `import { startTestCluster } from "quorate/testing";
+    process.env.NATS_URL = (await startTestCluster()).clientOptions.servers;`;
+  writeFileSync(join(project, "address.mts"), program);
+  const tsc = join(root, "node_modules/typescript/bin/tsc");
+  const flags = ["--noEmit", "--strict", "--skipLibCheck", "--module", "node16", "--types", "node"];
+  expect(await node(tsc, ...flags, "address.mts").catch(({ stdout }) => stdout as string)).toBe("");
+});
+
 it("a wrong event or input of a durable actor does not compile", async () => {
   const program = `import type { EnsembleClient } from "quorate";
     import { at, durable } from "quorate/actors";

@@ -25,7 +25,7 @@ async function startWithKeyspaces(names: readonly string[]): Promise<TestCluster
   const cluster = await startTestCluster({ ensembles: [], settings });
   const { admin } = await cluster.connect();
   await Promise.all(names.map((name) => admin.ensureKeyspace(name, { shards: suiteShards })));
-  const url = cluster.clientOptions.servers as string;
+  const url = cluster.clientOptions.servers;
   const connect = testClusters().get(url)!;
   const connectAsKeyspaces: typeof connect = async (options) => asKeyspaces(await connect(options));
   testClusters().set(url, connectAsKeyspaces);
