@@ -8,7 +8,7 @@ import { checkedVerdict } from "../errors.ts";
 import { pacedLane } from "../storage/keys.ts";
 import { actionNamesOf, childLogicOf, familyOf } from "./logic.ts";
 import { defaultBackoff, type Job } from "../storage/actor-record.ts";
-import type { EffectPolicy } from "../types.ts";
+import type { DurableEffects, EffectPolicy } from "../types.ts";
 
 /** This is the longest delay of a timer in Node.js. */
 const maxTimeoutMs = 2 ** 31 - 1;
@@ -92,9 +92,9 @@ function checkRate(what: string, rate: Rate): void {
 }
 
 /** @throws QuorateError INVALID_ARGUMENT */
-export function checkEffects(root: AnyStateMachine, effects: Readonly<Record<string, EffectPolicy>>): void {
+export function checkEffects(root: AnyStateMachine, effects: DurableEffects<string>): void {
   checkTable("effects", effects, "promise or action of the machine or its children", ["*", ...effectNamesOf(root)]);
-  for (const [name, policy] of Object.entries(effects)) {
+  for (const [name, policy] of Object.entries(effects as Record<string, EffectPolicy>)) {
     const what = `effects[${formatArgument(name)}]`;
     checkTable(what, policy, "field of a policy", policyFields);
     const { attempts = 1, delayMs = 0, maxDelayMs = Infinity, rate } = policy;

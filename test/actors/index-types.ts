@@ -1,6 +1,6 @@
 /** Right and wrong uses of the types of a machine, which index-types.e2e.test.ts compiles. */
 import { type AnyStateMachine, createMachine, fromPromise, setup, type SnapshotFrom } from "xstate";
-import { durable, type DurableKind, type DurableOptions, type Migrate } from "quorate/actors";
+import { durable, type DurableKind, type DurableOptions, type EffectPolicy, type Migrate } from "quorate/actors";
 
 const ticket = createMachine({ id: "ticket", context: { agent: "bob" } });
 const order = createMachine({ id: "order", context: { owner: "eve" } });
@@ -14,6 +14,15 @@ durable(ticket, { store, index: ({ context }: { context: { agent: string } }) =>
 
 export function open<M extends AnyStateMachine>(machine: M, index: (s: SnapshotFrom<M>) => string[]): DurableKind<M> {
   return durable(machine, { store, index });
+}
+
+export function withDefaults<M extends AnyStateMachine>(machine: M): DurableKind<M> {
+  return durable(machine, { store, effects: { "*": { timeoutMs: 10_000 } } });
+}
+
+type Policies = Record<string, EffectPolicy>;
+export function withPolicies<M extends AnyStateMachine>(machine: M, effects: Policies): DurableKind<M> {
+  return durable(machine, { store, effects });
 }
 
 // @ts-expect-error The parameter is the snapshot, and not its context.
@@ -72,6 +81,8 @@ orders.list({ state: "helt" });
 orders.list({ state: "held.packing" });
 // @ts-expect-error The machine has no such effect.
 durable(typed, { store, effects: { chrage: {} } });
+// @ts-expect-error The defaults hide no wrong name.
+durable(typed, { store, effects: { "*": {}, chrage: {} } });
 // @ts-expect-error A child machine is no effect.
 durable(typed, { store, effects: { parcel: {} } });
 // @ts-expect-error The machine has no such state.
