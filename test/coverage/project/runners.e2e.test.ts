@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { importSource } from "#coverage/coverage";
 import { describeLong } from "#test/support/long";
 
 const root = join(import.meta.dirname, "../../..");
@@ -44,6 +45,14 @@ it("writes for node:test if the project has no runner, also for TypeScript with 
   const report = await cover(cwd, "--out", "test");
   expect(report).toContain("react-native is replaced by an inert stand-in: it was not found");
   expect(report).toContain("door.coverage.test.mjs: 2 tests passed");
+});
+
+it("importSource has the named exports of a CommonJS file, as a Jest without a transform needs", async () => {
+  await writeFile(join(dir, "door.cjs"), 'exports.door = "shut";');
+  expect(await importSource("./door.cjs", join(dir, "door.test.js"))).toEqual({
+    door: "shut",
+    default: { door: "shut" },
+  });
 });
 
 it("finds the folder and the ending that the owner's configuration of vitest includes", async () => {
