@@ -3,7 +3,7 @@ import { criteria, type Criterion } from "../criteria.ts";
 import { leafPaths, type Chart, type TransitionInfo } from "../chart.ts";
 import { identifiersIn, syntaxOfMachine } from "../infer/functions.ts";
 import { literalsIn } from "../infer/syntax.ts";
-import { attempt, isPlain, join } from "../infer/recording-proxy.ts";
+import { isPlain, join } from "../infer/recording-proxy.ts";
 import { declaredFor, matches } from "./declared.ts";
 import type { Input } from "./inputs.ts";
 import { isEqual } from "../values.ts";
@@ -45,11 +45,8 @@ export function itemsOf(
   const covered = new Set<string>();
   for (const path of step.visited) covered.add(item.state(path));
   for (const id of step.taken) covered.add(item.transition(id));
-  for (const { transition, condition, value, isDecisive } of step.outcomes) {
-    const isLimitTaken = condition.endsWith(" its limit") && step.taken.includes(transition);
-    if (!isLimitTaken || before === null || !onlyRepeats(before, step))
-      covered.add(item[isDecisive ? "condition" : "guard"](transition, condition, value));
-  }
+  for (const { transition, condition, value, isDecisive } of step.outcomes)
+    covered.add(item[isDecisive ? "condition" : "guard"](transition, condition, value));
   if (before === null || input === null) return [...covered];
   const leaves = leafPaths(before.snapshot.value);
   const declared = input.kind === "send" ? declaredFor(chart, before, input.type) : null;
@@ -62,13 +59,6 @@ export function itemsOf(
     covered.add(cell);
   if (withEffects) for (const id of effectsOf(chart, before, step)) covered.add(id);
   return [...covered];
-}
-
-/** Whether a step has only assigned the values that the context had. A test cannot tell that from a refusal. */
-function onlyRepeats({ snapshot }: World, { world, effects }: Step): boolean {
-  const { context, value } = world.snapshot;
-  if (effects.length > 0 || context === snapshot.context || !isEqual(value, snapshot.value)) return false;
-  return attempt(() => isEqual(context, snapshot.context)) === true;
 }
 
 /**
@@ -119,8 +109,16 @@ export function effectsOf(chart: Chart, before: World, step: Step): string[] {
     histories.some(({ path }) => isBelow(leaf, path.slice(0, -1).join("."))),
   );
   const summary = [`[${[...kinds].join(", ")}]`, ...(changes.length === 0 ? ["{}"] : []), ...restored].join(" ");
-  return [summary, ...changes].map((text) => item.effects(step.taken, text));
+  // A step that stays in its state shows a guard's result only by a change, so a limit needs a step that makes one.
+  const limits = (changes.length > 0 && isStaying(before, step.world) ? step.outcomes : [])
+    .filter(({ transition, condition }) => condition.endsWith(" its limit") && step.taken.includes(transition))
+    .map(({ condition }) => changeWhile(condition));
+  return [summary, ...changes, ...new Set(limits)].map((text) => item.effects(step.taken, text));
 }
+
+export const changeWhile = (condition: string): string => `change while ${condition}`;
+
+export const isStaying = (before: World, after: World): boolean => isEqual(before.snapshot.value, after.snapshot.value);
 
 const vocabularies = new WeakMap<Chart, { readonly names: Set<string>; readonly literals: Set<unknown> }>();
 

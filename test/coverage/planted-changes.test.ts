@@ -104,6 +104,17 @@ it("a changed target, limit or assignment is reported, unless the report lists t
   );
 });
 
+it.each([
+  ["event.t >= 10 && event.t <= 30", "<=", "<", ""],
+  ["event.t >= context.t", ">=", ">", ', { target: "refused" }'],
+])("the limit of %s is tested, although the context begins with that value", (guard, before, after, otherwise) => {
+  const config = `{ context: { t: 30 }, initial: "open", states: { refused: {}, open: {
+    on: { set: [{ guard: ({ context, event }) => ${guard}, actions: assign({ t: ({ event }) => event.t }) }${otherwise}] } } } }`;
+  const file = fileOf(planOf(machineOf(config)));
+  expect(failures(file, machineOf(config))).toEqual([]);
+  expect(failures(file, machineOf(edited(config, [before, after])))).not.toEqual([]);
+});
+
 const order = `{ initial: "open", states: {
   open: { on: { hold: "held", pay: [{ guard: function isLarge({ event }) { return event.cents > 50; }, target: "review" }, "paid"] } },
   held: { initial: "short", invoke: { src: "bank", onDone: "open" }, on: { drop: "open" },
