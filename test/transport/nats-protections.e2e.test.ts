@@ -1,5 +1,5 @@
 /** Where credentials go, and what a connection takes from its peer (docs/operations/NATS.md, "Protections"). All secrets here are made up. */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { Socket } from "node:net";
@@ -36,13 +36,16 @@ async function connectBus(servers: string, nats: object = { token }): Promise<Bu
   return bus;
 }
 
+const serverBin = async (): Promise<string> => (await findNatsServer({ progress: () => undefined })) ?? "nats-server";
+
 /** Waits for the server's log, because one with `handshake_first` sends no greeting, and a probe would take a connection. */
 async function realServer(config: string): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), "quorate-protections-"));
   const address = `127.0.0.1:${await freePort()}`;
   writeFileSync(join(directory, "nats.conf"), `listen: "${address}"\n${config}`);
-  const bin = (await findNatsServer({ progress: () => undefined })) ?? "nats-server";
-  const server = spawn(bin, ["-c", join(directory, "nats.conf")], { stdio: ["ignore", "ignore", "pipe"] });
+  const server = spawn(await serverBin(), ["-c", join(directory, "nats.conf")], {
+    stdio: ["ignore", "ignore", "pipe"],
+  });
   const ended = once(server, "close").then(() => rmSync(directory, { recursive: true }));
   open.push({ close: () => (server.kill("SIGKILL"), ended) });
   let log = "";
@@ -247,6 +250,19 @@ describe("a failed handshake", () => {
     `tls { cert_file: "${file("server.pem")}", key_file: "${file("server.key")}", timeout: 600, ${more} }`;
   const first = { ...tls, handshakeFirst: true };
   const failure = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
+  const fullLine = "-ERR 'maximum connections exceeded'\r\n";
+
+  /** Version 2.9 has no `handshake_first`. In its place, a scripted peer answers as 2.15 does. */
+  async function limitedServer(config: string, limit: number): Promise<string> {
+    const isOld = execFileSync(await serverBin(), ["--version"], { encoding: "utf8" }).includes("v2.9.");
+    if (!isOld || !config.includes("handshake_first")) return realServer(`max_connections: ${limit}\n${config}`);
+    const peer = await scripted({ handshakeFirst: true });
+    const front = await listen((socket) =>
+      peer.sockets.size < limit ? relay(socket, peer.port) : socket.resume().end(fullLine),
+    );
+    open.push(front);
+    return front.url;
+  }
 
   it.each([
     ["after the greeting", serverTls(), tls],
@@ -254,7 +270,7 @@ describe("a failed handshake", () => {
     ["before the greeting", serverTls("handshake_first: true"), first],
     ["before the greeting, with a fallback", serverTls('handshake_first: "10m"'), first],
   ])("of a full server with TLS %s is UNAVAILABLE, and names the limit", async (_, config, options) => {
-    const url = await realServer(`max_connections: 1\n${config}`);
+    const url = await limitedServer(config, 1);
     await connectBus(url, { tls: options });
     for (let attempt = 0; attempt < 10; attempt += 1)
       await expect(connectBus(url, { tls: options })).rejects.toMatchObject(
@@ -273,8 +289,8 @@ describe("a failed handshake", () => {
   );
 
   it("is UNAVAILABLE if the server has room again when it is asked for the reason", async () => {
-    const { port } = new URL(await realServer(serverTls('handshake_first: "10m"')));
-    const refusals = ["-ERR 'maximum connections exceeded'\r\n"];
+    const { port } = new URL(await limitedServer(serverTls('handshake_first: "10m"'), 10));
+    const refusals = [fullLine];
     const peer = await listen((socket) =>
       refusals.length > 0 ? socket.resume().end(refusals.pop() as string) : relay(socket, Number(port)),
     );
