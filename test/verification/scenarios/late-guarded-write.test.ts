@@ -1,6 +1,7 @@
 /** GUARANTEES L6: a guarded write with an unknown outcome does not appear after the next holder has read its key. */
 import "#services/features/locks/client/locks";
 import "#services/features/transactions/client/transaction";
+import "#services/features/watches/client/watch";
 import { expect, test } from "vitest";
 import type { Message } from "#protocol/messages";
 import type { EnsembleClient, Lock } from "#services/types/public-types";
@@ -68,3 +69,33 @@ test.each(cases)("a %s of a key that is %s, which only one follower has", async 
   s.cluster.start(third);
   expect(await bob.get("k")).toBe(seen);
 });
+
+test.each(Object.keys(writes).filter((write) => write !== "commit"))(
+  "a %s of a new key that fails in its first round shows no deletion to a watch",
+  async (write) => {
+    const s = beginStory(`failed guarded write: ${write}`);
+    const script = new Script(s.cluster);
+    const alice = s.client();
+    const lock = await s.settle(alice.ensemble.acquire("job"));
+    const live = alice.ensemble.watch({}, { changes: "every" })[Symbol.asyncIterator]();
+    const { cursor } = (await s.settle(live.next())).value!;
+    const leader = await s.leader();
+    const others = s.cluster.nodeNames.filter((name) => name !== leader);
+    script.lose({ from: [leader], to: others, holding: (message) => message.type === "put" });
+    await s.settle(writes[write]!(alice.ensemble, lock).catch(() => undefined));
+    await s.wait(100);
+    script.heal();
+    expect(await alice.get("k")).toBeUndefined();
+    await alice.put("last", "x");
+
+    const seen: string[] = [];
+    const resumed = async (): Promise<void> => {
+      for await (const event of alice.ensemble.watch({}, { from: { cursor }, changes: "every" })) {
+        if (event.type !== "synced") seen.push(event.type);
+        if (event.type === "put") return;
+      }
+    };
+    await s.settle(resumed());
+    expect(seen).toEqual(["put"]);
+  },
+);
