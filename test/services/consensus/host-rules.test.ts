@@ -81,6 +81,14 @@ describe("a follower with a slow disk", () => {
     expect(x.bodies(await finishWrites())).toMatchObject([{ kind: "stored" }, { kind: "ok" }]);
   });
 
+  it("lets the questions of its exchange overtake the writes of other ensembles", async () => {
+    const missing = objectOf("missing", 5, 1);
+    const request = await acceptExchange(await x.receive(x.commit(5)));
+    x.storage.instant = false;
+    x.outbox.writeObject("other", objectOf("k", 5, 2));
+    expect(await x.receive(treeReply(request, [missing]))).toMatchObject([{ type: "tree", level: 1 }]);
+  });
+
   it("grants a longer lease only once its length is durable (R11)", async () => {
     await x.following();
     x.storage.instant = false;

@@ -16,6 +16,31 @@ it("shows writes and removals before the store has them", async () => {
   expect(state()).toEqual(["absent", "absent", true]);
 });
 
+it("reads its tree after its own writes, and does not wait for those of other ensembles", async () => {
+  const { objects, outbox, storage, clock } = leaderParts();
+  const readsNow = async (): Promise<number> => {
+    let count = 0;
+    for (const read of [objects.hashPages(), objects.pages(0, [0]), objects.segments([0])])
+      void read.then(() => (count += 1));
+    await clock.settle();
+    return count;
+  };
+  storage.instant = false;
+  outbox.writeObject("other", objectOf("other", 6, 1));
+  await clock.settle();
+  expect(await readsNow()).toBe(3);
+  objects.write(objectOf("k", 6, 1));
+  expect(await readsNow()).toBe(0);
+  storage.land();
+  await clock.settle();
+  expect(await readsNow()).toBe(0);
+  storage.land();
+  await clock.settle();
+  expect(await readsNow()).toBe(3);
+  outbox.close();
+  expect(await readsNow()).toBe(0);
+});
+
 it.each([1, 2])("does not write the seq %i over the seq 2", (seq) => {
   const { objects } = leaderParts();
   objects.write(objectOf("k", 6, 2));

@@ -18,7 +18,8 @@ export function leaderParts() {
   const clock = new VirtualClock();
   const storage = new FakeStorage();
   storage.instant = true;
-  const objects = new PeerObjects("demo", storage, quietOutbox(storage, clock));
+  const outbox = quietOutbox(storage, clock);
+  const objects = new PeerObjects("demo", storage, outbox);
   const higherEpochs: number[] = [];
   const timeoutMs = (): number => 100;
   let req = 0;
@@ -30,5 +31,5 @@ export function leaderParts() {
     sweepMs: () => 10,
     higherEpochSeen: (seen) => void higherEpochs.push(seen),
   });
-  return { self: "a", epoch, clock, storage, objects, rounds, timeoutMs, higherEpochs };
+  return { self: "a", epoch, clock, storage, outbox, objects, rounds, timeoutMs, higherEpochs };
 }
