@@ -137,8 +137,10 @@ describe.skipIf(findNatsServer() === undefined)(
       const warning = await recover("kv");
       expect(warning.code).toBe(2);
       expect(warning.stderr).toMatch(/Writes that only n1, n2 held are lost, and deleted keys can return/);
-      expect(await recover("root", "--yes")).toMatchObject({ code: 0 });
-      expect(await recover("kv", "--yes")).toMatchObject({ code: 0 });
+      for (const ensemble of ["root", "kv"]) {
+        const { code, stderr } = await recover(ensemble, "--yes");
+        expect(code, `recover ${ensemble}: ${stderr}`).toBe(0);
+      }
       expect((await kv.get("balance"))?.value).toBe(5);
       const joined = async () => (await cluster.run("cluster", "members", "kv", "--add", "n1,n2")).code === 0;
       await eventually("the others are members again", joined);
