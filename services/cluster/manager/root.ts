@@ -150,6 +150,12 @@ export class RootClient {
     });
   }
 
+  /** Makes the next command search for the leader. */
+  forgetLeader(): void {
+    const leader = this.#locator.leaderOf(rootEnsemble);
+    if (leader !== undefined) this.#locator.invalidateLeader(rootEnsemble, leader);
+  }
+
   close(): void {
     for (const subscription of this.#subscriptions) subscription.close();
     this.#requests.close();

@@ -1,7 +1,7 @@
 /** A client that changes a cluster of whole nodes. Source: riak_ensemble "Cluster membership". */
 import { beforeEach, describe, expect, it } from "vitest";
 import type { QuorateClient } from "#services/types/public-types";
-import { TestCluster } from "../../node/cluster.ts";
+import { peerOf, TestCluster } from "../../node/cluster.ts";
 import { codeOf } from "./formed.ts";
 
 let cluster: TestCluster;
@@ -61,6 +61,27 @@ describe("an operator's calls", () => {
     expect(await endOf(client.status())).toMatchObject({ ensembles: { a: { leader: null, peers: [] } } });
     expect(await endOf(client.ensemble("a").get("k"))).toBe("UNAVAILABLE");
     expect(await endOf(client.leader("a"))).toBeNull();
+  });
+
+  it.each([
+    ["have restarted with empty directories", false],
+    ["still have their connections, but are silent", true],
+  ])("recover root on a node that has just called its leader, while the lost nodes %s", async (_, areSilent) => {
+    await form();
+    await cluster.clock.advance(3000);
+    expect(cluster.leader("root")?.name).toBe("n1");
+    // This call makes n3 cache n1 as the leader.
+    expect(await endOf(cluster.member("n3").node.createEnsemble("a", { members: ["n3"] }))).toBeUndefined();
+    for (const name of ["n1", "n2"]) {
+      if (areSilent) cluster.pause(cluster.member(name));
+      else {
+        cluster.kill(name);
+        cluster.disks.delete(name);
+        cluster.start([name]);
+      }
+    }
+    await cluster.result(client.admin.recover("root", "n3"));
+    expect(peerOf(cluster.member("n3"), "root")).toMatchObject({ serving: true, views: [["n3"]] });
   });
 
   it("are refused with the node's code, or where nobody could carry them out", async () => {
