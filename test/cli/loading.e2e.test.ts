@@ -62,7 +62,7 @@ it("a node loads nothing of the tools", () => {
 });
 
 it.each(["simulation", "actors"])("quorate/%s loads no NATS, and no part of the command", (entry) => {
-  expect(packagesOf(loadedByNode(`dist/api/${entry}.js`))).toEqual(["msgpackr", "quorate-xstate"]);
+  expect(packagesOf(loadedByNode(`dist/api/${entry}.js`))).toEqual(["acorn", "msgpackr", "quorate-xstate"]);
 });
 
 it("a command that is not known, and help, know every command", () => {
