@@ -106,7 +106,7 @@ describe("R19, P4: a leader's lease", () => {
   });
 
   it("ends with its leadership: a leader that is elected again soon does not read under the old one", async () => {
-    x = new HostHarness({}, { electionJitterMs: 1 });
+    x = new HostHarness({}, { electionJitterMs: 1, trustLease: true });
     await x.leading();
     const before = x.clock.now();
     // A leader that names a successor would stand only after its lease has run out.

@@ -7,6 +7,7 @@ import {
   lockKey,
   lockPermits,
   receiptsStart,
+  revokedGraceMs,
   sessionAgesKey,
   toJsonBytes,
   withClaimants,
@@ -206,6 +207,17 @@ describe("a claim", () => {
       { state: "released" },
       [],
     ]);
+  });
+
+  it("is not renewed for long after the right to its lock is lost, nor at all without any right (L13)", async () => {
+    const leader = contended();
+    leader.caller = { user: "ann", writable: () => ["other"] };
+    const renew = () => leader.renew("b", { ttlMs: 4 * revokedGraceMs });
+    expect(renew()).toEqual({ granted: [], writable: ["other"] });
+    await leader.clock.advance(2 * revokedGraceMs);
+    expect(renew()).toBe("FORBIDDEN");
+    leader.caller = { user: "ann", writable: () => [] };
+    expect(leader.renew("new")).toBe("FORBIDDEN");
   });
 
   it("from before a recovery guards nothing, and keeps others out until it asks again", async () => {
