@@ -1,7 +1,7 @@
 /** Reads the fields of a function's result from its source, which needs no input that the function accepts. */
 // The import is static, because a step cannot wait, and an application's bundler must find the package.
-import { type Identifier, Parser } from "acorn";
-import { bare, functionSyntax, nameOf, ownNodesOf, returnedBy, type Syntax } from "#common/syntax-trees";
+import { type CallExpression, type Identifier, Parser } from "acorn";
+import { bare, childrenOf, functionSyntax, nameOf, returnedBy, type Syntax } from "#common/syntax-trees";
 
 /** Without this cache, a chain of assignments such as `all = { ...all, card }` would take exponential time. */
 const variables = new WeakMap<Identifier, string[]>();
@@ -9,7 +9,7 @@ const variables = new WeakMap<Identifier, string[]>();
 /** Returns the paths of the fields that the function's own object literals give to each of its results. */
 export function writtenPaths(run: object): string[] {
   const parsed = functionSyntax(Parser, run);
-  return parsed === null ? [] : commonPaths(returnedBy(parsed), ownNodesOf(parsed.tree));
+  return parsed === null ? [] : commonPaths(returnedBy(parsed), nodesOf(parsed.tree));
 }
 
 function commonPaths(values: readonly Syntax[], scope: readonly Syntax[]): string[] {
@@ -20,6 +20,8 @@ function commonPaths(values: readonly Syntax[], scope: readonly Syntax[]): strin
 function pathsOf(node: Syntax, scope: readonly Syntax[]): string[] {
   if (node.type === "ConditionalExpression") return commonPaths([node.consequent, node.alternate], scope);
   if (node.type === "Identifier") return pathsOfVariable(node, scope);
+  if (node.type === "CallExpression" && /^Object\.(assign|freeze|seal)$/.test(calleeOf(node)))
+    return node.arguments.flatMap((part) => commonPaths([part], scope));
   if (node.type !== "ObjectExpression") return [];
   return node.properties.flatMap((property) => {
     if (property.type === "SpreadElement") return commonPaths([property.argument], scope);
@@ -31,24 +33,45 @@ function pathsOf(node: Syntax, scope: readonly Syntax[]): string[] {
 
 /** A variable that the function declares has the fields that all of its values so far share, unless they are deleted. */
 function pathsOfVariable(variable: Identifier, scope: readonly Syntax[]): string[] {
-  const { name, start } = variable;
-  const before = scope.filter(({ end }) => end <= start);
-  const declared = before.flatMap((node) =>
-    node.type === "VariableDeclarator" && nameOf(node.id) === name ? (node.init ?? node) : [],
+  const isNamed = (node: Syntax): boolean => node.type === "Identifier" && node.name === variable.name;
+  const before = scope.filter(({ end }) => end <= variable.start);
+  const declared = before.findLast(
+    (node) =>
+      node.type === "VariableDeclarator" && nodesOf(node.id).some(isNamed) && has(blockOf(node, scope), variable),
   );
-  const assigned = before.flatMap((node) =>
-    node.type === "AssignmentExpression" && nameOf(node.left) === name ? node.right : [],
+  if (declared?.type !== "VariableDeclarator" || !isNamed(declared.id)) return [];
+  const since = before.filter(({ start }) => start >= declared.end);
+  const assigned = since.flatMap((node) =>
+    node.type === "AssignmentExpression" && isNamed(node.left) ? node.right : [],
   );
-  if (declared.length === 0) return [];
-  const paths = variables.get(variable) ?? commonPaths([...declared, ...assigned], before);
+  const paths = variables.get(variable) ?? commonPaths([declared.init ?? declared, ...assigned], scope);
   variables.set(variable, paths);
-  return paths.filter((path) => !before.some((node) => mayDelete(node, path)));
+  const deleted = since.flatMap(deletedBy).filter(({ from }) => nodesOf(from).some(isNamed));
+  return paths.filter((path) => deleted.every(({ name }) => name !== undefined && !path.split(".").includes(name)));
 }
 
-function mayDelete(node: Syntax, path: string): boolean {
-  if (node.type !== "UnaryExpression" || node.operator !== "delete") return false;
-  const field = bare(node.argument);
-  return field.type !== "MemberExpression" || field.computed || path.split(".").includes(nameOf(field.property) ?? "");
+/** Returns the object from which a node deletes a field, with the field's name unless it is computed. */
+function deletedBy(node: Syntax): { from: Syntax; name?: string | undefined }[] {
+  if (node.type === "CallExpression" && calleeOf(node) === "Reflect.deleteProperty") return [{ from: node }];
+  const field = node.type === "UnaryExpression" && node.operator === "delete" ? bare(node.argument) : undefined;
+  if (field?.type !== "MemberExpression") return [];
+  return [{ from: field.object, name: field.computed ? undefined : nameOf(field.property) }];
+}
+
+function calleeOf({ callee }: CallExpression): string {
+  return callee.type === "MemberExpression" ? [callee.object, callee.property].map(nameOf).join(".") : "";
+}
+
+function blockOf(node: Syntax, scope: readonly Syntax[]): Syntax | undefined {
+  return scope.findLast((outer) => /^(Block|For|ForIn|ForOf|Switch)Statement$/.test(outer.type) && has(outer, node));
+}
+
+function has(outer: Syntax | undefined, inner: Syntax): boolean {
+  return outer !== undefined && outer.start <= inner.start && inner.end <= outer.end;
+}
+
+function nodesOf(node: Syntax): Syntax[] {
+  return [node, ...childrenOf(node).flatMap(nodesOf)];
 }
 
 function isUndefined(node: Syntax): boolean {
