@@ -23,6 +23,10 @@ test.each([345_790_090, 210_508_504])("the laws hold when a watch reads old valu
   expect(await brokenLaws(sources, drawWorld(seed))).toEqual([]);
 });
 
+test("the laws hold when each request of a short watch waits for a distant leader's epoch check", async () => {
+  expect(await brokenLaws(sources, drawWorld(277_964_253))).toEqual([]);
+});
+
 // The tests below are the rows of that section's table of known breaches.
 
 async function observe(seed: number) {
