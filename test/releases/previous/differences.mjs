@@ -416,12 +416,14 @@ const groups = [
   {
     kind: "break",
     reason: "Without a trusted lease, a worker's lists take one more round trip.",
+    when: /expected 'paying' to be 'paid'/,
     tests: {
       "test/actors/worker/backlog-timeouts.sim.test.ts": [
         "a promise has all of its timeout but 25 round trips beside many messages, with its deadline in its own state and round trips of 4 ms",
         "a promise has all of its timeout but 25 round trips beside many messages, with its deadline in its own state and round trips of 10 ms",
         "a promise has all of its timeout but 25 round trips beside a loop of children, with its deadline in its own state and round trips of 4 ms",
         "a promise has all of its timeout but 25 round trips beside a loop of children, with its deadline in its own state and round trips of 10 ms",
+        "a promise has all of its timeout but 25 round trips beside a timer behind a fan-out, with its deadline in its own state and round trips of 4 ms",
         "a promise has all of its timeout but 25 round trips beside a timer behind a fan-out, with its deadline in its own state and round trips of 10 ms",
       ],
     },
@@ -534,6 +536,16 @@ const groups = [
         "two lost nodes > recover --all recovers each ensemble that has lost its majority, and --accept ends the problem of a pinned one",
       ],
       "test/actors/storage/drops.test.ts": ["a timer waits for a result whose step throws"],
+    },
+  },
+  {
+    kind: "internal",
+    reason: "Durable actors load acorn, to find the fields of a `context` function that throws for made-up inputs.",
+    tests: {
+      "test/cli/loading.e2e.test.ts": [
+        "quorate/simulation loads no NATS, and no part of the command",
+        "quorate/actors loads no NATS, and no part of the command",
+      ],
     },
   },
 ];
