@@ -88,6 +88,8 @@ export class PeerTimeouts {
   /** The longest round trip in the election of the promised epoch. It reveals a member whose disk is slower than this node's. */
   #slowestReplyMs = 0;
   #latestReplyMs = 0;
+  /** The last round trip of the last election. A hang that has delayed an earlier round, and is over, does not show in it. */
+  #lastElectionReplyMs = 0;
   #promisedEpoch: number | null = null;
   /** The time at which this peer promised its epoch; null once the epoch's first commit message has been accepted. */
   #electingSinceMs: number | null = null;
@@ -166,6 +168,7 @@ export class PeerTimeouts {
    */
   replied(roundTripMs: number): boolean {
     if (roundTripMs <= maxUsualReplyMs) this.#latestReplyMs = Math.ceil(roundTripMs);
+    if (this.#electingSinceMs !== null) this.#lastElectionReplyMs = Math.ceil(roundTripMs);
     this.#slowestReplyMs = Math.max(this.#slowestReplyMs, Math.ceil(roundTripMs));
     if (roundTripMs <= this.current().quorumTimeoutMs) return false;
     const beforeMs = this.#backoffMs;
@@ -210,6 +213,6 @@ export class PeerTimeouts {
   #lastingMs(): number {
     const sinceMs = this.#electingSinceMs;
     const afterMs = sinceMs === null ? Infinity : this.#backoffAfter(this.#ports.clock.now() - sinceMs);
-    return Math.min(this.#backoffMs, afterMs) + diskExtensionMs(this.#ports.usualWriteMs());
+    return Math.min(this.#backoffMs, afterMs, this.#lastElectionReplyMs) + diskExtensionMs(this.#ports.usualWriteMs());
   }
 }

@@ -5,25 +5,30 @@ import { diskExtensionMs, extendTimeouts, PeerTimeouts } from "#services/consens
 import { VirtualClock } from "#test/support/virtual-clock";
 
 it.each([
-  [2, 0],
-  [1500, 1500],
-  [20_000, 8000],
-])("after a vote that was 8 s late, an election of %i ms extends each round by %i ms", async (electionMs, extraMs) => {
-  const clock = new VirtualClock();
-  const timeouts = new PeerTimeouts({
-    clock,
-    settings: () => defaultSettings,
-    writeMs: () => 0,
-    usualWriteMs: () => 0,
-  });
-  timeouts.replied(8000);
-  timeouts.observe({ self: "n1", promised: { epoch: 2 }, fact: { epoch: 1 } } as never, false);
-  await clock.advance(electionMs);
-  expect(timeouts.current()).toMatchObject({
-    quorumTimeoutMs: defaultSettings.quorumTimeoutMs + 8000,
-    changeTimeoutMs: defaultSettings.changeTimeoutMs + 3 * extraMs,
-  });
-});
+  [2, 1, 0],
+  [1500, 700, 700],
+  [20_000, 8000, 8000],
+  [20_000, 1, 1],
+])(
+  "after a vote that was 8 s late, an election of %i ms with a last round of %i ms extends each round by %i ms",
+  async (electionMs, lastMs, extraMs) => {
+    const clock = new VirtualClock();
+    const timeouts = new PeerTimeouts({
+      clock,
+      settings: () => defaultSettings,
+      writeMs: () => 0,
+      usualWriteMs: () => 0,
+    });
+    timeouts.replied(8000);
+    timeouts.observe({ self: "n1", promised: { epoch: 2 }, fact: { epoch: 1 } } as never, false);
+    await clock.advance(electionMs);
+    timeouts.replied(lastMs);
+    expect(timeouts.current()).toMatchObject({
+      quorumTimeoutMs: defaultSettings.quorumTimeoutMs + 8000,
+      changeTimeoutMs: defaultSettings.changeTimeoutMs + 3 * extraMs,
+    });
+  },
+);
 
 function peerWith(writeMs = 0, isBusy = false) {
   const clock = new VirtualClock();
