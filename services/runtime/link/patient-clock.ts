@@ -7,8 +7,11 @@ interface PatientTimer {
   handle: TimerHandle;
 }
 
-/** Wraps a clock so that a timer of `delayMs` fires only when `extensionMs(delayMs)` has passed too, to the nearest 100 ms. */
-export function patientClock(clock: Clock, extensionMs: (delayMs: number) => number): Clock {
+/**
+ * Wraps a clock so that a timer of `delayMs` fires only when `extensionMs(delayMs)` has passed too, to the nearest 100 ms.
+ * @param extended is called when a timer would have fired without its extension.
+ */
+export function patientClock(clock: Clock, extensionMs: (delayMs: number) => number, extended?: () => void): Clock {
   return {
     now: () => clock.now(),
     wall: () => clock.wall(),
@@ -18,6 +21,7 @@ export function patientClock(clock: Clock, extensionMs: (delayMs: number) => num
       let waitedMs = 0;
       const expire = (): void => {
         if (waitedMs + recheckMs / 2 >= extensionMs(delayMs)) return callback();
+        if (waitedMs === 0) extended?.();
         waitedMs += recheckMs;
         timer.handle = clock.setTimer(expire, recheckMs);
       };

@@ -109,10 +109,40 @@ describe("a follower with a slow disk", () => {
     x.storage.land();
     await x.clock.settle();
     // The trees were equal, because the store shows a batch while it writes it.
-    expect([x.host.gate.exchanging, x.storage.durable.has("second")]).toEqual([false, false]);
+    expect(x.storage.durable.has("second")).toBe(false);
     x.sent();
-    expect(await x.receive(x.commit(5))).toEqual([]);
-    expect(x.bodies(await finishWrites())).toMatchObject([{ kind: "stored" }, { kind: "granted", copied: 1 }]);
+    expect(x.bodies(await x.receive(x.commit(5)))).toMatchObject([{ kind: "granted", copied: 0 }]);
+    expect(x.bodies(await finishWrites())).toMatchObject([{ kind: "stored" }]);
+    expect(x.bodies(await x.receive(x.commit(5)))).toMatchObject([{ kind: "granted", copied: 1 }]);
+  });
+
+  it("acknowledges a fact as soon as its batch is durable, although a later one is being written (R7)", async () => {
+    await x.following();
+    x.storage.instant = false;
+    await x.receive(x.commit(5, 2));
+    await x.receive(put(objectOf("k", 5, 1)), x.commit(5, 2));
+    x.storage.land();
+    await x.clock.settle();
+    expect(x.bodies(x.sent())).toMatchObject([{ seq: 2 }, { seq: 2 }]);
+  });
+});
+
+describe("a candidate with a slow disk", () => {
+  it("announces its epoch while another ensemble's write is running", async () => {
+    await helpUntil("prepare");
+    x.storage.instant = false;
+    x.outbox.writeObject("other", objectOf("k", 5, 2));
+    await x.help();
+    expect(x.sent()).toContainEqual(expect.objectContaining({ type: "newEpoch", to: "b" }));
+  });
+
+  it("does not serve before its own promise is durable, although it is the only member (R15)", async () => {
+    x = new HostHarness({ fact: initialFact(["a"]) });
+    x.storage.instant = false;
+    await x.clock.advance(1000);
+    expect([x.state, x.host.gate.serving]).toEqual(["leading", false]);
+    await finishWrites();
+    expect(x.host.gate.serving).toBe(true);
   });
 });
 

@@ -290,6 +290,17 @@ describe("a full link", () => {
     expect(lasted[1]).toBe(lasted[0]);
   });
 
+  it("does not keep a follower waiting for a leader whose node is gone", async () => {
+    const peer = await new HostHarness().following();
+    peer.linkMs = 5000;
+    await peer.clock.advance(peer.settings.followerTimeoutMs - 1);
+    peer.sent();
+    await peer.clock.advance(2);
+    expect(peer.state).toBe("following");
+    for (const message of peer.sent()) peer.host.undelivered(message);
+    expect(peer.state).toBe("probe");
+  });
+
   it("delays no commit message", async () => {
     const peer = await new HostHarness().leading();
     peer.linkMs = 1000;

@@ -80,5 +80,5 @@ test("the failure of a successor seldom makes a slow, busy member collide with t
     expect(cluster.isUp(successor)).toBe(false);
     elections += count();
   }
-  expect(elections).toBeLessThan(1.5 * failovers);
+  expect(elections).toBeLessThanOrEqual(failovers + 1);
 });

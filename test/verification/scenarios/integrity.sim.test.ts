@@ -213,11 +213,12 @@ describe("several at once", () => {
         await s.wait(2);
       }
       expect(restorations(s, "parity")).toBe(what === "rows" ? 30 : 0);
+      // Restarts in such a row leave no leader, so the writer may only now get going.
+      await s.until("the client has written", () => written > 50);
       for (const key of values.keys()) await s.settle(alice.ensemble.get(key, { readRepair: true }));
       await isRepairedEverywhere(s, await entriesOf(s, alice, values));
       isOver = true;
       await s.settle(writing);
-      expect(written).toBeGreaterThan(50);
     },
   );
 
