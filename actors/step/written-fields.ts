@@ -40,22 +40,23 @@ function pathsOfVariable(variable: Identifier, scope: readonly Syntax[]): string
       node.type === "VariableDeclarator" && nodesOf(node.id).some(isNamed) && has(blockOf(node, scope), variable),
   );
   if (declared?.type !== "VariableDeclarator" || !isNamed(declared.id)) return [];
-  const since = before.filter(({ start }) => start >= declared.end);
-  const assigned = since.flatMap((node) =>
-    node.type === "AssignmentExpression" && isNamed(node.left) ? node.right : [],
-  );
+  const assigned = before.flatMap((node) => {
+    if (node.start < declared.end) return [];
+    if (node.type === "AssignmentExpression") return isNamed(node.left) ? node.right : [];
+    const isVar = node.type === "VariableDeclaration" && node.kind === "var";
+    return isVar ? node.declarations.flatMap(({ id, init }) => (isNamed(id) ? (init ?? []) : [])) : [];
+  });
   const paths = variables.get(variable) ?? commonPaths([declared.init ?? declared, ...assigned], scope);
   variables.set(variable, paths);
-  const deleted = since.flatMap(deletedBy).filter(({ from }) => nodesOf(from).some(isNamed));
-  return paths.filter((path) => deleted.every(({ name }) => name !== undefined && !path.split(".").includes(name)));
+  // An alias or an inner function can reach the variable's value, so each deletion counts, whatever its object.
+  return paths.filter((path) => !scope.some((node) => mayDelete(node, path)));
 }
 
-/** Returns the object from which a node deletes a field, with the field's name unless it is computed. */
-function deletedBy(node: Syntax): { from: Syntax; name?: string | undefined }[] {
-  if (node.type === "CallExpression" && calleeOf(node) === "Reflect.deleteProperty") return [{ from: node }];
-  const field = node.type === "UnaryExpression" && node.operator === "delete" ? bare(node.argument) : undefined;
-  if (field?.type !== "MemberExpression") return [];
-  return [{ from: field.object, name: field.computed ? undefined : nameOf(field.property) }];
+function mayDelete(node: Syntax, path: string): boolean {
+  if (node.type === "CallExpression") return calleeOf(node) === "Reflect.deleteProperty";
+  if (node.type !== "UnaryExpression" || node.operator !== "delete") return false;
+  const field = bare(node.argument);
+  return field.type !== "MemberExpression" || field.computed || path.split(".").includes(nameOf(field.property) ?? "");
 }
 
 function calleeOf({ callee }: CallExpression): string {
