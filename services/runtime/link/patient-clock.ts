@@ -9,7 +9,7 @@ interface PatientTimer {
 
 /**
  * Wraps a clock so that a timer of `delayMs` fires only when `extensionMs(delayMs)` has passed too, to the nearest 100 ms.
- * @param extended is called when a timer would have fired without its extension.
+ * @param extended is called when a timer would have fired without its extension, and after each further `delayMs`.
  */
 export function patientClock(clock: Clock, extensionMs: (delayMs: number) => number, extended?: () => void): Clock {
   return {
@@ -21,7 +21,7 @@ export function patientClock(clock: Clock, extensionMs: (delayMs: number) => num
       let waitedMs = 0;
       const expire = (): void => {
         if (waitedMs + recheckMs / 2 >= extensionMs(delayMs)) return callback();
-        if (waitedMs === 0) extended?.();
+        if (waitedMs % delayMs < recheckMs) extended?.();
         waitedMs += recheckMs;
         timer.handle = clock.setTimer(expire, recheckMs);
       };

@@ -141,8 +141,10 @@ describe("a candidate with a slow disk", () => {
     x.storage.instant = false;
     await x.clock.advance(1000);
     expect([x.state, x.host.gate.serving]).toEqual(["leading", false]);
-    await finishWrites();
-    expect(x.host.gate.serving).toBe(true);
+    x.outbox.writeObject("other", objectOf("k", 5, 2));
+    x.storage.land();
+    await x.clock.settle();
+    expect([x.host.gate.serving, x.storage.commits.length]).toEqual([true, 1]);
   });
 });
 

@@ -290,14 +290,14 @@ describe("a full link", () => {
     expect(lasted[1]).toBe(lasted[0]);
   });
 
-  it("does not keep a follower waiting for a leader whose node is gone", async () => {
+  it.each([0, 1000, 3000])("does not keep a follower waiting for a leader that is killed after %i ms", async (ms) => {
     const peer = await new HostHarness().following();
     peer.linkMs = 5000;
-    await peer.clock.advance(peer.settings.followerTimeoutMs - 1);
+    await peer.clock.advance(ms);
     peer.sent();
-    await peer.clock.advance(2);
+    await peer.clock.advance(peer.settings.followerTimeoutMs + 100);
     expect(peer.state).toBe("following");
-    for (const message of peer.sent()) peer.host.undelivered(message);
+    for (const message of peer.sent()) if (message.type === "probe") peer.host.undelivered(message);
     expect(peer.state).toBe("probe");
   });
 

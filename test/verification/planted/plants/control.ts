@@ -7,7 +7,7 @@ export const control: readonly Plant[] = [
   {
     name: "R7 control",
     what: "the reply to a fact commit leaves before the promise and the fact are durable",
-    edits: [["services/runtime/outbox.ts", "isSaved(label: string): boolean {", "$& return ran(true);"]],
+    edits: [["services/runtime/outbox.ts", "#turnSaving(label: string): OutboxTurn | null {", "$& return ran(null);"]],
     run: scripted({ seconds: 2 }),
     seeds: seedsFrom(1, 8),
     judge: "durability",
