@@ -39,6 +39,31 @@ describe("a copy of a directory", () => {
     expect((await cluster.put("k", "two")).code).toBe("ok");
   });
 
+  it.each([50, 150, 250])("never ends the first node, although all messages stall for %i ms", async (stallMs) => {
+    const clock = new VirtualClock();
+    const held = [];
+    let isStalled = false;
+    const defer = (deliver) => (isStalled ? void held.push(deliver) : clock.defer(deliver));
+    const cluster = new TestCluster(three, { clock, network: new MemoryNetwork({ cluster: "test", defer }) });
+    cluster.start();
+    await cluster.serving();
+    // The boot ids of these copies sort both before and after that of the first node.
+    for (let time = 0; time < 10; time += 1) {
+      const { twin, first } = startTwin(cluster, "n2", copyDisk(diskOf(cluster, "n2")));
+      isStalled = true;
+      const starting = twin.node.start();
+      starting.catch(() => undefined);
+      await clock.advance(stallMs);
+      // Requests and replies arrive in one turn, as at a process that reads its socket late.
+      for (let hop = 0; hop < 4; hop += 1) for (const deliver of held.splice(0)) deliver();
+      isStalled = false;
+      for (const deliver of held.splice(0)) defer(deliver);
+      expect(await endOf(cluster, () => starting)).toBe("DUPLICATE_NODE");
+      await clock.advance(2000);
+      expect(first.node.status().peers[0]?.state).toMatch(/leading|following/);
+    }
+  });
+
   it("is refused as often as it is started, also when the first node is down by then", async () => {
     const cluster = await serving();
     const copy = copyDisk(diskOf(cluster, "n1"));
