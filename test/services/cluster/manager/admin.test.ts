@@ -97,6 +97,21 @@ describe("an operator's calls", () => {
     expect(await endOf(admin.stepDown("a"))).toBe("NO_SUCH_ENSEMBLE");
   });
 
+  it.each([
+    ["enable", (admin) => admin.enable("n2")],
+    ["join", (admin) => admin.join("n2", "n1")],
+  ])("wait for the nodes' requestTimeoutMs, also if %s is a client's first call", async (name, call) => {
+    cluster = new TestCluster(["n1", "n2"], { ensembles: [], settings: { requestTimeoutMs: 20_000 } });
+    cluster.start();
+    await cluster.clock.advance(50);
+    cluster.member("n2").storage.persist = () => new Promise(() => undefined);
+    const sinceMs = cluster.clock.now();
+    const { admin } = cluster.client("new", { timeoutMs: undefined });
+    if (name === "join") await endOf(cluster.member("n1").node.enable());
+    expect(await endOf(call(admin))).toMatch(/UNKNOWN_OUTCOME|UNAVAILABLE/);
+    expect(cluster.clock.now() - sinceMs).toBeGreaterThanOrEqual(20_000);
+  });
+
   it("check what they are given before anything is sent", async () => {
     const long = "x".repeat(10_000);
     const { admin } = client;
