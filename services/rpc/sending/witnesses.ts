@@ -63,7 +63,8 @@ export interface Question {
   readonly askedAtMs: number;
   /** The named witnesses that have not said yes. */
   readonly missing: Candidate[];
-  state: "open" | "confirmed" | "failed";
+  /** The gets of an outdated question are repeated with the witnesses of the new offer, and those of a failed one with none. */
+  state: "open" | "confirmed" | "outdated" | "failed";
   readonly held: (() => void)[];
   timer: Deadline | undefined;
 }
@@ -214,9 +215,14 @@ export class Witnesses {
     const isNew = candidates.some((one) => !known.includes(one));
     const refreshAtMs = this.#ports.clock.now() + (isNew ? 0 : refreshMs);
     this.#panels.set(name, { cluster, boot, offer, candidates, refreshAtMs });
+    // The leader leaves out a silent member, so no get waits for that one. An empty offer says nothing about members.
+    const isLeftOut = ({ node }: Candidate): boolean => !candidates.some((one) => one.node === node);
+    for (const question of [...this.#open.values()])
+      if (question.name === name && candidates.length > 0 && question.missing.some(isLeftOut))
+        this.#end(question, "outdated");
   }
 
-  #end(question: Question, state: "confirmed" | "failed"): void {
+  #end(question: Question, state: Exclude<Question["state"], "open">): void {
     question.state = state;
     this.#open.delete(question.id);
     this.#ports.deadlines.cancel(question.timer);

@@ -27,6 +27,10 @@ test("the laws hold when each request of a short watch waits for a distant leade
   expect(await brokenLaws(sources, drawWorld(277_964_253))).toEqual([]);
 });
 
+test("the laws hold when quiet clients still name a witness that died long ago", async () => {
+  expect(await brokenLaws(sources, drawWorld(813_964_812))).toEqual([]);
+});
+
 // The tests below are the rows of that section's table of known breaches.
 
 async function observe(seed: number) {

@@ -68,6 +68,17 @@ describe("a get with round trips of 30 ms", () => {
     for (let n = 0; n < 80; n += 1) expect(await timeOfGet(scene)).toBe(30);
   });
 
+  test.each([
+    [3, 0],
+    [5, 0],
+    [5, 1],
+  ])("takes two if, among %i members, its witness %i hangs while the client is quiet", async (nodes, at) => {
+    const scene = await begin("quiet client", { nodes }, 30);
+    scene.s.cluster.pause(scene.witnesses()[at] ?? "", "standstill");
+    await scene.s.wait(3000);
+    expect([await timeOfGet(scene), await timeOfGet(scene)]).toEqual([60, 30]);
+  });
+
   test("takes two while the client reaches only the leader, and one again afterwards", async () => {
     const scene = await begin("no witness", {}, 30);
     const { s, script, reader, leader } = scene;
