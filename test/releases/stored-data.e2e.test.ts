@@ -97,10 +97,10 @@ it.each(["format-3", ...sinceFormat5])("the locks, the counter and the expiry of
 it.each(["format-3", "format-5"])("a TTL of %s counts down through a restart, and in a dump", async (release) => {
   const dir = copyOf(release);
   const leftOn = async (client: QuorateClient) => (await client.ensemble("main").get("expires"))?.expiresInMs ?? NaN;
-  const first = await startOn(dir);
-  const atFirst = await leftOn(first.client);
   // The leader rewrites the entry in the background, which changes the header of the value but nothing that a client can see.
   const stamped = vi.spyOn(Expiries.prototype, "written");
+  const first = await startOn(dir);
+  const atFirst = await leftOn(first.client);
   await first.client.admin.finalize();
   await eventually("the entry has its stamp", () => stamped.mock.calls.some(([key]) => key === "expires"));
   stamped.mockRestore();
