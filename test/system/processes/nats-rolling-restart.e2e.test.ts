@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { connect, type Logger, startNode } from "#api/quorate";
+import { OpenSession } from "#services/features/locks/client/session";
 import { eventually } from "#test/support/suites/bus";
 import { startNatsCluster } from "#test/support/nats-cluster";
 import { isFull } from "#test/support/short-run";
@@ -36,7 +37,9 @@ test("three routed servers restart in turn while 32 clients write and one holds 
   );
   onTestFinished(async () => void (await Promise.all(clients.map((client) => client.close()))));
   const stores = clients.map((client) => client.ensemble<number>("e"));
-  const lock = await stores[0]?.acquire("job");
+  // A busy machine can delay renewals past the default lifetime, so the test uses a long one and counts them.
+  const renewals = vi.spyOn(OpenSession.prototype, "renew").mock.settledResults;
+  const lock = await stores[0]?.acquire("job", { session: await stores[0].session({ ttlMs: 300_000 }) });
 
   const failures: unknown[] = [];
   const counts = stores.map(() => 0);
@@ -68,7 +71,9 @@ test("three routed servers restart in turn while 32 clients write and one holds 
     await server.ended;
     await server.restart();
     await nats.whenRouted();
+    const begun = renewals.length;
     await allWriteAgain();
+    await eventually(() => expect(renewals.slice(begun).map(({ type }) => type)).toContain("fulfilled"));
   }
   isWriting = false;
   await Promise.all(writers);
