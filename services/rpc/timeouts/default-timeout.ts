@@ -13,6 +13,10 @@ export class DefaultTimeout {
     this.#ms = fixedMs ?? defaultSettings.requestTimeoutMs;
   }
 
+  get isKnown(): boolean {
+    return this.#isFixed || this.#announced.size > 0;
+  }
+
   /** Adds a getter `timeoutMs` to `ports` that returns the current default. Spreading `ports` does not copy the getter. */
   addTo<Ports extends object>(ports: Ports): Ports & { readonly timeoutMs: number } {
     return Object.defineProperty(ports, "timeoutMs", { get: () => this.#ms }) as Ports & { readonly timeoutMs: number };

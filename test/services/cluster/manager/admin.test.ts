@@ -112,6 +112,28 @@ describe("an operator's calls", () => {
     expect(cluster.clock.now() - sinceMs).toBeGreaterThanOrEqual(20_000);
   });
 
+  it.each([
+    [2000, undefined, 50],
+    [undefined, { timeoutMs: 2000 }, 50],
+    [undefined, undefined, 5050],
+  ])(
+    "fail in time without any node, with the client's timeout %s and the options %j",
+    async (timeoutMs, options, ms) => {
+      for (const name of ["n1", "n2", "n3"]) cluster.kill(name);
+      const sinceMs = cluster.clock.now();
+      expect(await endOf(cluster.client("new", { timeoutMs }).admin.enable("n1", options))).toBe("UNAVAILABLE");
+      expect(cluster.clock.now() - sinceMs).toBeLessThan(ms);
+    },
+  );
+
+  it("keep to the default timeout if the node is silent from the start", async () => {
+    for (const name of ["n1", "n2", "n3"]) cluster.kill(name);
+    cluster.network.bus("n1", "silent").subscribe({ kind: "admin", node: "n1" }, () => undefined);
+    const sinceMs = cluster.clock.now();
+    expect(await endOf(cluster.client("new", { timeoutMs: undefined }).admin.enable("n1"))).toBe("UNKNOWN_OUTCOME");
+    expect(cluster.clock.now() - sinceMs).toBeLessThan(6000);
+  });
+
   it("check what they are given before anything is sent", async () => {
     const long = "x".repeat(10_000);
     const { admin } = client;
