@@ -8,7 +8,7 @@
 import { membersOf, noPromise, initialFact, type PeerRecord, type View } from "../consensus/fact.ts";
 import { type Adoption, adoptionIn } from "../consensus/recovery.ts";
 import { type EnsembleName, type NodeName, nodeOf } from "../identifiers.ts";
-import { type ClusterState, type EnsembleInfo, ensemblesIn, placesOf } from "./cluster-state.ts";
+import type { EnsembleInfo } from "./cluster-state.ts";
 
 export type DeclaredEnsembles = Readonly<Record<EnsembleName, { readonly members: readonly NodeName[] }>>;
 
@@ -59,16 +59,6 @@ export function isSameSet(one: readonly string[], other: readonly string[]): boo
 export function isSettled(info: EnsembleInfo | undefined): boolean {
   if (info === undefined || info.deleted || info.shards !== undefined) return false;
   return info.vsn.epoch > 0 || adoptionIn(info.options) !== undefined;
-}
-
-/**
- * Whether 0.9.0 would not find an adopted ensemble as it is. That release takes the members from the option, and
- * knows neither incarnations nor generations for them.
- */
-export function hasLeftFixedForm(state: ClusterState): boolean {
-  const isAsFixed = (info: EnsembleInfo): boolean =>
-    info.generation === undefined && isSameSet(placesOf(state, info), info.created.map(nodeOf));
-  return ensemblesIn(state).some((info) => adoptionIn(info.options) !== undefined && !isAsFixed(info));
 }
 
 function copyOf(name: EnsembleName, { holdings }: Holder): StoredCopy | undefined {

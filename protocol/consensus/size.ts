@@ -8,6 +8,6 @@ export interface EnsembleSize {
    * The bytes of all stored keys and values, including locks, counters and tombstones. The files on disk are larger.
    */
   readonly bytes: number;
-  /** The number of counters. It is absent if there is none, and for a node of 0.9.0. */
+  /** The number of counters. It is absent if there is none. */
   readonly counters?: number;
 }

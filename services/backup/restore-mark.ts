@@ -33,7 +33,7 @@ export function marksOf(sha256: string, merges: boolean): { own: string; others:
 
 /**
  * A restore or a backup sends this as the `version` of requests that compare no version. It needs no field of its own
- * therefore, and leaders of 0.9.0 ignore it.
+ * therefore.
  */
 export const restorePass = "restore";
 

@@ -9,7 +9,6 @@ import {
   type AccessRule,
   closedMark,
   isUnconfirmed,
-  markIn,
   type Rights,
   shownRules,
   unconfirmedMark,
@@ -41,8 +40,6 @@ export async function setAccess(steps: AccessSteps, user: string, rights: Rights
   const isFirst = before.length === 0;
   if (isFirst && rights === null) return {};
   if (isFirst) await storeOnAll(steps, "UNAVAILABLE", "no rule was set, because the first one needs all nodes");
-  // A root ensemble whose leader runs 0.9.0 adds no mark by itself.
-  else if (rights === null && markIn(before) === undefined) await setMark(closedMark);
   // The nodes have all rights, so a rule for them can only close the cluster.
   const rules = user === nodesUser ? before : await steps.send({ user, rights });
   if (!isFirst && !isUnconfirmed(rules)) return shownRules(rules);
@@ -56,11 +53,7 @@ export async function setAccess(steps: AccessSteps, user: string, rights: Rights
 }
 
 export async function openAccess(steps: AccessSteps): Promise<void> {
-  if ((await steps.send({ user: nodesUser, rights: null, opens: true })).length === 0) return;
-  throw new QuorateError(
-    "CONFIG",
-    "the cluster was not opened, because a node runs an older release: upgrade it first",
-  );
+  await steps.send({ user: nodesUser, rights: null, opens: true });
 }
 
 /** The nodes are listed again after each round, because the first list may lack one that has just joined. */

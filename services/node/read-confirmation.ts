@@ -25,7 +25,7 @@ export interface ReadConfirmationPorts {
   outbox(): Outbox | null;
   /** Returns the only boot from which this node takes that peer's messages, or undefined if it takes none. */
   bootOf(peer: PeerId): string | undefined;
-  /** Whether the cluster has enabled witnesses, and this node trusts no lease. */
+  /** Whether this node trusts no lease. */
   usesWitnesses(): boolean;
 }
 

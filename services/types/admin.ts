@@ -148,7 +148,6 @@ export interface AdminClient {
   /**
    * Removes all access rules, so that everybody may read and write everything. A node with the setting
    * `requireAccessRules` refuses everybody instead.
-   * @throws QuorateError CONFIG if a node of an older release has handled the call.
    */
   openAccess(options?: CallOptions): Promise<void>;
   /**

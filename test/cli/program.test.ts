@@ -188,7 +188,7 @@ describe("cluster status", () => {
       [
         "cluster    demo",
         "nodes      n1, n2",
-        "version    0.10.0 on n1; an older one on n2",
+        "version    0.11.0 on n1; an older one on n2",
         "held back  expiry: older versions run on n2",
         "",
         "ENSEMBLE  PEER     NODE  STATE      EPOCH  TRUSTED  KEYS  TOMBSTONES  BYTES",

@@ -39,13 +39,12 @@ const listOf =
     Array.isArray(one) && one.every(check);
 const texts = listOf(text);
 
-/** Exactly these fields. */
+/** Further fields are accepted, because the application may run a later release. */
 function shaped<T>(fields: Record<keyof T, FieldCheck>): FieldCheck {
   const checks = Object.entries<FieldCheck>(fields);
   return (one) =>
     typeof one === "object" &&
     one !== null &&
-    Object.keys(one).length === checks.length &&
     checks.every(([name, check]) => check((one as Record<string, unknown>)[name]));
 }
 

@@ -77,21 +77,21 @@ export class SurvivorReader {
         this.#open.delete(req);
         if (timer !== null) clock.clearTimer(timer);
       };
-      const fail = (code: "UNAVAILABLE" | "CONFIG", why: string): void => {
+      const fail = (why: string): void => {
         close();
         const remedy = `To give up the writes that only ${node} has, stop it first`;
-        reject(new QuorateError(code, `${ensembleNameOf(id)} was not recovered, because ${node} ${why}. ${remedy}`));
+        reject(
+          new QuorateError("UNAVAILABLE", `${ensembleNameOf(id)} was not recovered, because ${node} ${why}. ${remedy}`),
+        );
       };
       const attempt = (pauseMs: number): void => {
         const leftMs = deadlineMs - clock.now();
-        if (leftMs <= 0) return fail("UNAVAILABLE", "has not sent its copy in time: repeat the call, which resumes");
+        if (leftMs <= 0) return fail("has not sent its copy in time: repeat the call, which resumes");
         timer = clock.setTimer(() => attempt(2 * pauseMs), Math.min(pauseMs, leftMs));
         // A request waits until the objects of the last reply are durable, which bounds the memory that they take.
         return outbox.send({ ensemble: id, from: self, to: peer, req, ...request });
       };
       this.#open.set(req, (body) => {
-        if (body.kind === "nack" && body.reason === "untrusted")
-          fail("CONFIG", "has lost data, and runs an older release, which does not show the rest: upgrade it");
         if (body.kind !== kind) return;
         close();
         resolve(body as Extract<ReplyBody, { kind: Kind }>);

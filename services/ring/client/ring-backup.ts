@@ -19,9 +19,6 @@ interface PendingScan {
   frame?: number;
 }
 
-/** The `ring` of a page from a node of 0.9.0 that has not converted its layout by partition yet. */
-const byPartition = 0;
-
 const cancelled = (): QuorateError => new QuorateError("CANCELLED", "the list of the ring's keys was cancelled");
 
 const byRing = new WeakMap<QuorateClient["ring"], RingBackupCalls>();
@@ -102,8 +99,6 @@ export class RingBackupCalls {
   }
 
   receive({ sender }: Batch, page: RingPage): void {
-    if (this.#scans.get(page.id)?.node !== sender) return;
-    const isUnready = page.ring === byPartition && page.end !== "FORBIDDEN";
-    this.#scans.resolve(page.id, isUnready ? { ...page, end: "UNAVAILABLE", message: "it is starting" } : page);
+    if (this.#scans.get(page.id)?.node === sender) this.#scans.resolve(page.id, page);
   }
 }

@@ -4,7 +4,6 @@
  * result counts only after a yes of each named witness. Time decides only whom to ask, and when to give up.
  */
 import { ensembleNameOf } from "#protocol/cluster/ensemble-id";
-import { witnessesFeature } from "#protocol/cluster/features";
 import type {
   NamedWitnesses,
   Witness,
@@ -98,7 +97,7 @@ export class Witnesses {
     for (let at = 0; at < operations.length; at += 1) {
       const { op, ensemble } = (operations[at] as Call).command;
       const leader = leaders[at] as KnownLeader;
-      if (op === "get" && !asked.questions.has(ensemble) && leader.features.includes(witnessesFeature))
+      if (op === "get" && !asked.questions.has(ensemble))
         asked.questions.set(ensemble, this.#askAbout(ensemble, leader, nowMs, asked.named, toNodes));
     }
     for (const [node, messages] of toNodes) this.#ports.bus.publish({ kind: "client", node }, messages);

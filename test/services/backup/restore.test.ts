@@ -155,7 +155,7 @@ it.each([
   expect([(await again.report).entries, again.job.warnings, await contentsOf(a)]).toEqual([1, [], { k: 1 }]);
 });
 
-it("names what clients have written past the mark, as a leader of 0.9.0 lets them, keeps it, and restores the rest", async () => {
+it("names what clients have written past the mark, keeps it, and restores the rest", async () => {
   await client.admin.ensureEnsemble("busy", { members: ["n1"] });
   const busy = client.ensemble("busy");
   const { report, job, sha256 } = run([head("busy"), entry("k", 1), { counter: "c", count: 4 }, entry("rest", 2)]);

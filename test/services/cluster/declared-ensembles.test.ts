@@ -1,7 +1,6 @@
 /** PROTOCOL R33: the option `ensembles` makes pinned ensembles of a cluster, which adopts the data of fixed members. */
 import { describe, expect, it } from "vitest";
 import type { QuorateError } from "#common/errors";
-import { adoptionFeature } from "#protocol/cluster/features";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { sized } from "#test/support/short-run";
 import { type ClusterOptions, seededRandom, TestCluster, textOf } from "../node/cluster.ts";
@@ -298,17 +297,10 @@ describe("the directories of fixed members", () => {
     expect(three.map((name) => cluster.member(name).storage.read("demo", "k").kind)).toEqual(Array(3).fill("found"));
   });
 
-  it("can be rolled back until a member has another id", async () => {
+  it("R33: enable every feature, so that no release starts that would run them outside the cluster", async () => {
     const cluster = await upgraded();
     cluster.start();
-    await ready(cluster);
-    const heldBack = async (): Promise<unknown> => (await cluster.result(cluster.client().status())).heldBack;
-    await cluster.clock.advance(3000);
-    expect(await heldBack()).toContain(adoptionFeature);
-    wipe(cluster, "n3");
-    cluster.start(["n3"]);
-    await ready(cluster);
-    await cluster.clock.advance(3000);
-    expect(await heldBack()).not.toContain(adoptionFeature);
+    await cluster.until(() => cluster.member("n2").node.status().membership.id !== null);
+    expect(new TextDecoder().decode(cluster.member("n2").storage.manager()!)).toContain('"features":["adoption"');
   });
 });

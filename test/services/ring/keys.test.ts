@@ -88,20 +88,6 @@ it("reads a page again if a node has handed off entries meanwhile", async () => 
   expect(await list()).toEqual(sorted(keys));
 });
 
-it("a list waits for nodes of 0.9.0 that have not converted their data", async () => {
-  const { cluster, keys, list } = await filled(1);
-  let isConverted = false;
-  const { receive } = RingBackupCalls.prototype;
-  const spy = vi.spyOn(RingBackupCalls.prototype, "receive");
-  onTestFinished(() => spy.mockRestore());
-  spy.mockImplementation(function (this: RingBackupCalls, batch, page) {
-    receive.call(this, batch, isConverted ? page : { ...page, ring: 0, entries: [] });
-  });
-  await expect(list()).rejects.toThrow("n1: it is starting");
-  cluster.clock.setTimer(() => void (isConverted = true), 300);
-  expect(await list()).toEqual(sorted(keys));
-});
-
 it.each(["CANCELLED", "CLOSED"])("a list that waits ends with %s", async (code) => {
   const { cluster, client, ring, run } = await filled(1);
   await expect(collect(ring.keys({ limit: 1 } as never))).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectNats } from "@nats-io/transport-node";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { locate } from "#protocol/messages";
 import { connect, type QuorateClient, type QuorateNode, startNode } from "#api/quorate";
 import { decodeState, encodeState } from "#services/cluster/manager/state-codec";
 import { encodeModification } from "#services/consensus/leader/modifiers";
@@ -100,10 +101,7 @@ it("attack 4: a few messages with 15,000 questions who leads are not all answere
   raw.bus.subscribe({ kind: "reply", id: raw.bus.address }, ({ messages }) => {
     for (const { type } of messages) if (type === "located") answers += 1;
   });
-  const questions = Array.from(
-    { length: 15_000 },
-    (_, id) => ({ type: "locate", id: id + 1, ensemble: null }) as const,
-  );
+  const questions = Array.from({ length: 15_000 }, (_, id) => locate(id + 1, null));
   raw.bus.publish({ kind: "discover" }, questions);
   await raw.bus.flush();
   const fresh = await connect({ cluster: "demo", servers: nats.url, timeoutMs: 20_000 });

@@ -1,6 +1,6 @@
 /** A client that says in its frames what it likes. What it may publish and where is up to the NATS server. */
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
-import type { ClientRequest, ClientResponse, Located, Message } from "#protocol/messages";
+import { type ClientRequest, type ClientResponse, locate, type Located, type Message } from "#protocol/messages";
 import type { Bus } from "#protocol/ports";
 import { connectNatsBus, type NatsBusOptions } from "#transport/nats-bus";
 
@@ -35,7 +35,7 @@ export class RawClient {
   async locate(node = "n1"): Promise<Located & { readonly boot: string }> {
     for (;;) {
       this.#id += 1;
-      this.bus.publish({ kind: "discover" }, [{ type: "locate", id: this.#id, ensemble: null }]);
+      this.bus.publish({ kind: "discover" }, [locate(this.#id, null)]);
       await new Promise((resolve) => setTimeout(resolve, 20));
       const found = this.located.get(node);
       if (found !== undefined) return found;

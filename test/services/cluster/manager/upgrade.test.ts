@@ -4,8 +4,8 @@ import { baseFeatures, ownVersions, type Versions } from "#protocol/cluster/feat
 import { TestCluster } from "../../node/cluster.ts";
 
 const nodes = ["n1", "n2", "n3"];
-const previous = { ...ownVersions, features: baseFeatures, release: "0.9.0" };
-const tooOld = { ...previous, release: "0.8.0" };
+const previous = { ...ownVersions, features: baseFeatures, release: "0.10.0" };
+const tooOld = { ...previous, release: "0.9.0" };
 
 async function formedBy(versions: Versions) {
   const cluster = new TestCluster(nodes, { ensembles: [], first: nodes });
@@ -48,7 +48,7 @@ it("a cluster that lacks base features stores them by itself, and no gated one",
 describe("beside a node from before the previous release", () => {
   const refusal = {
     code: "CONFIG",
-    message: expect.stringContaining("n3 runs a release before 0.9.0: stop all nodes"),
+    message: expect.stringContaining("n3 runs a release before 0.10.0: stop all nodes"),
   };
   /** Makes the hellos of n3 name that release. */
   function disguise(cluster: TestCluster): void {
@@ -75,6 +75,22 @@ describe("beside a node from before the previous release", () => {
     await cluster.result(client.admin.createEnsemble("kv", { members: ["n1", "n2"] }));
     expect(await cluster.result(client.ensemble("kv").put("k", 1))).toMatchObject({ value: 1 });
   });
+});
+
+it.each([undefined, "0.9.0"])("a client that names the release %s is told to upgrade", async (release) => {
+  const { cluster, client } = await formedBy(ownVersions);
+  await cluster.result(client.admin.createEnsemble("kv", { members: nodes }));
+  const bus = cluster.network.bus("old", "old");
+  const publish = bus.publish.bind(bus);
+  bus.publish = (channel, messages) =>
+    publish(
+      channel,
+      messages.map((one) => (one.type === "locate" ? { ...one, release } : one)),
+    );
+  const old = cluster.client("old", { bus, boot: "old" });
+  const refusal = { code: "UNAVAILABLE", message: expect.stringContaining("upgrade this client") };
+  await expect(cluster.result(old.ensemble("kv").put("k", 1))).rejects.toMatchObject(refusal);
+  await expect(cluster.result(old.status())).rejects.toMatchObject(refusal);
 });
 
 it("a new cluster uses everything from the beginning", async () => {

@@ -4,9 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startTestCluster } from "#api/testing";
-import type { ClientRequest } from "#protocol/messages";
-import { type LockCommand, toJsonBytes } from "#protocol/operations/lock";
-import { checkFeatureGate } from "#services/node/request-validation";
 import type { Counter } from "#services/types/public-types";
 import { codeOf, patience, settings } from "#test/support/test-cluster";
 
@@ -90,15 +87,6 @@ it("a restore does not give a counter the once keys of one that has ended", asyn
   await target.client.restore(createReadStream(join(directory, "backup")));
   expect(await addEach(target.store.counter("revenue"), 5)).toEqual(totals.map((total) => total + 1));
 });
-
-it.each<LockCommand>([{ do: "delete" }, { do: "add", by: 1, once: "", ttlMs: hour }])(
-  "no counter ends while a node of 0.9.0 can lead, which would keep its once keys: %o",
-  (command) => {
-    const request = { op: "lock", value: toJsonBytes(command) } as ClientRequest;
-    expect(checkFeatureGate(request, () => false)).toContain("quorate cluster finalize");
-    expect(checkFeatureGate(request, () => true)).toBeNull();
-  },
-);
 
 it("concurrent additions to an expiring counter all count", async () => {
   const { store } = await open();

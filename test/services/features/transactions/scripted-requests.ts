@@ -1,6 +1,5 @@
 /** The client's side of transactions in virtual time. The test plays the leader, and answers each request itself. */
 import { type ErrorCode, QuorateError } from "#common/errors";
-import { keptExpiryFeature } from "#protocol/cluster/features";
 import type { ClientResponse } from "#protocol/messages";
 import { type Commit, type CommitConflict, decodeCommit } from "#protocol/operations/commit";
 import { toJsonBytes } from "#protocol/operations/lock";
@@ -46,10 +45,7 @@ export function scriptedClient(ensemble = "demo") {
     });
     return answered.then((answer) => {
       if (typeof answer === "string") throw new QuorateError(answer, "the request has failed");
-      return result(
-        { code: "ok", value: null, version: "", message: "", ...answer } as ClientResponse,
-        { features: [keptExpiryFeature] } as never,
-      );
+      return result({ code: "ok", value: null, version: "", message: "", ...answer } as ClientResponse, {} as never);
     });
   };
   const ports = {

@@ -6,13 +6,13 @@ import { Site } from "../support/site.ts";
 import { installRelease } from "../support/upgrades.ts";
 
 const start = (name: string) => `quorate node --name ${name} --cluster shop --data data/${name} --members n1,n2,n3`;
-const remedy = "runs a release before 0.9.0: stop all nodes";
+const remedy = "runs a release before 0.10.0: stop all nodes";
 
 it("a node gives way at its directory's first start, and ignores a stray old node afterwards", async () => {
   const site = new Site();
   onTestFinished(() => site.close());
   await site.open();
-  await installRelease(site, "e4225970");
+  await installRelease(site, "6883836b");
   await firstStart(site);
 
   await site.runLines(["# Stop n1.", "# Install the new version.", start("n1"), "# Wait until n1 exits with CONFIG."]);
