@@ -15,7 +15,9 @@ it.each<[string, number, unknown, string[]?, Partial<SourceOptions>?]>([
   ["key,value\nk,v", 2, "v"],
   ["value|KEY\nv,w|k", 2, "v,w"],
   ["key\tvalue\nk\t", 2, ""],
-  ["\n,;\nsep=;\nkey;value\n\n ; \nk;v", 7, "v"],
+  ["\n ;\nkey;value\n\n ; \nk;v", 6, "v"],
+  ["sep=;\nkey;value\nk;v", 3, "v"],
+  ['"sep=,"\nkey,value\nk,v', 3, "v"],
   ["key,value,,\nk,v, ,", 2, "v", ["white space at an end"]],
   ["key,value,\nk,v", 2, "v"],
   ["key,value,type,ttlMs\nk,v", 2, "v"],
@@ -28,10 +30,9 @@ it.each<[string, number, unknown, string[]?, Partial<SourceOptions>?]>([
   ["Title\n\nkey,value\nk,v", 4, "v", ["the header is in line 3"]],
   ['5" disks\nkey,value\nk,v', 3, "v", ["the header is in line 2"]],
   ['5" disks\nkey,value\nk,"v\nw"', 3, "v\nw", ["the header is in line 2"]],
-  ["Our users,\nkey,value\nk,v", 3, "v", ["the header is in line 2"]],
-  ["Users,\n,\nkey,value\nk,v", 4, "v", ["the header is in line 3"]],
-  ["Exported on Jan 5, 2027\nkey,value\nk,v", 3, "v", ["the header is in line 2"]],
-  ["# name,value\nkey,value\nk,v", 3, "v", ["the header is in line 2"]],
+  ['"Users, by name"\nkey,value\nk,v', 3, "v", ["the header is in line 2"]],
+  ["Exported on Jan 5, 2027\nkey;value\nk;v", 3, "v", ["the header is in line 2"]],
+  ["Exported on Jan 5, 2027\nid,a,b\nk,1,2", 3, { a: "1", b: "2" }, ["the header is in line 2"], { keyField: "id" }],
   [",key,value\n0,k,v", 2, "v", ["a column without a name"]],
   ["key,,value\nk,0,v", 2, "v", ["a column without a name"]],
   ["key,value,type,ttlMs\nk,'=1,,", 2, "=1"],
@@ -64,22 +65,23 @@ it.each([
   await expect(read(text)).rejects.toThrow(message);
 });
 
-it("a file that was sorted with its header loses no row", async () => {
-  const keys = fc.stringMatching(/^[a-z\d#][a-z\d/.]{0,5}$/).filter((key) => key !== "key");
-  const values = fc.constantFrom("", "1", "two words", " padded", '"a, b"', '"a\nb"');
-  const headers = fc.constantFrom("key,value", "key,value,type,ttlMs");
+it("a line above the header that has the cells of a row is refused, whatever they hold", async () => {
+  const plain = fc.constantFrom("", "1", "Ada Lovelace", "# a", "sep=x", " padded", '5" disk', '"a, b"', '"a\nb"');
+  const headers = fc.constantFrom(["key", "value"], ["value", "key"], ["key", "value", "type", "TTL_MS"]);
+  const gaps = fc.constantFrom([], [""], ["", "Title", ""]);
+  const tables = fc.constantFrom(",", ";", "\t", "|").chain((separator) => {
+    const cells = fc.oneof(plain, fc.constantFrom("London, UK", ";", "|")).filter((cell) => !cell.includes(separator));
+    return fc.tuple(
+      fc.constant(separator),
+      fc.tuple(cells, cells).filter((row) => row.join("") !== ""),
+    );
+  });
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(fc.tuple(keys, values)),
-      headers,
-      fc.constantFrom(",", ";"),
-      async (rows, header, separator) => {
-        const lines = [header.replaceAll(",", separator), ...rows.map((row) => row.join(separator))].sort();
-        const reading = read(lines.join("\n"));
-        if (lines[0]?.startsWith(`key${separator}`) === true) expect((await reading).entries).toHaveLength(rows.length);
-        else await expect(reading).rejects.toThrow(/line 1: .*move the header to the top/);
-      },
-    ),
+    fc.asyncProperty(tables, headers, gaps, async ([separator, row], header, gap) => {
+      const lines = [row.join(separator), ...gap, header.join(separator), `k${separator}v`];
+      await expect(read(lines.join("\n"))).rejects.toThrow(/line [12]: .*move the header to the top/);
+    }),
+    { numRuns: 500, examples: [[[",", ['"open', "1"]], ["key", "value"], []]] },
   );
 });
 
