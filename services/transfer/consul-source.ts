@@ -10,6 +10,32 @@ const scopes = [
   ["partition", "Partition"],
 ] as const;
 
+/**
+ * The flags with which Consul's client marks locks and semaphores (`LockFlagValue` and `SemaphoreFlagValue` of its
+ * package `api`). They are compared as floats, because a tool such as jq may have rounded them.
+ */
+const lockFlags = [0x2ddccbc058a50c18n, 0xe0f69a2baa414de0n].map(Number);
+
+/** The first entry as the command prints it, up to its end or that of the text. */
+const commandStart =
+  /^\[\s+\t\{\s+\t"key": ".*",\s+\t"flags": \d+,\s+\t"value": "(?:[a-z\d+/]{4})*(?:(?:[a-z\d+/]{2}[a-z\d+/=]=)?"(?:\s+\}|,\s+"(?:namespace|partition)")|.{0,4}$)/i;
+const apiStart = /^\[\s*\{\s*"LockIndex":\s*\d+,\s*"Key":/;
+
+/** Whether a file begins exactly as an output of Consul does. */
+export function isConsulOutput(head: string): boolean {
+  return commandStart.test(head) || apiStart.test(head);
+}
+
+/** Only the HTTP API prints the session of a key. In the command's output, the flags are all that shows a lock. */
+export function isLeasedInConsul(fields: Fields): boolean {
+  return Boolean(fields["Session"]) || lockFlags.includes(Number(flagsOf(fields)));
+}
+
+function flagsOf(fields: Fields): number | bigint | undefined {
+  const flags = fields["flags"] ?? fields["Flags"];
+  return typeof flags === "number" || typeof flags === "bigint" ? flags : undefined;
+}
+
 /** Returns undefined for a value that is missing or not base64. The HTTP API prints an empty one as null. */
 function bytesOf(fields: Fields): Buffer | undefined {
   const value = "value" in fields ? fields["value"] : fields["Value"];
@@ -18,12 +44,7 @@ function bytesOf(fields: Fields): Buffer | undefined {
 
 /** Other records can have these fields too, so the user must say which they are. */
 export function resemblesConsul(fields: Fields): boolean {
-  const flags = fields["flags"] ?? fields["Flags"];
-  return (
-    ("key" in fields || "Key" in fields) &&
-    (typeof flags === "number" || typeof flags === "bigint") &&
-    bytesOf(fields) !== undefined
-  );
+  return ("key" in fields || "Key" in fields) && flagsOf(fields) !== undefined && bytesOf(fields) !== undefined;
 }
 
 /**
@@ -37,7 +58,7 @@ export function consulEntry(fields: Fields, options: SourceOptions): Omit<Source
   const bytes = bytesOf(fields);
   if (typeof key !== "string" || bytes === undefined)
     throw invalid('an entry of Consul has a "key", and a "value" in base64; for other JSON, leave out --format');
-  if (fields["Session"] && !keepsLeased(key, options)) return undefined;
+  if (isLeasedInConsul(fields) && !keepsLeased(key, options)) return undefined;
   if (fields["flags"] ?? fields["Flags"]) warn("some keys have flags in Consul, which are not imported");
   for (const [name, capitalized] of scopes)
     if (![undefined, null, "", "default"].includes((fields[name] ?? fields[capitalized]) as string))

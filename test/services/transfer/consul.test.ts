@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { jsonEntries, type JsonShape } from "#services/transfer/json-source";
+import type { SourceOptions } from "#services/transfer/source";
 import type { ValueType } from "#services/transfer/value-types";
 import { collect, listening, streamOf } from "./sources.ts";
 
@@ -9,8 +10,9 @@ async function read(
   records: unknown,
   shape?: JsonShape,
   type?: ValueType,
+  leased?: SourceOptions["leased"],
 ): Promise<{ pairs: unknown[]; said: string }> {
-  const { options, said } = listening({ type });
+  const { options, said } = listening({ type, leased });
   const text = typeof records === "string" ? records : JSON.stringify(records, null, "\t");
   const entries = await collect(jsonEntries(streamOf([text]), shape, options));
   return { pairs: entries.map(({ key, value }) => [key, value]), said: said.join("\n") };
@@ -23,7 +25,7 @@ const served: typeof exported = (Key, value) => ({ LockIndex: 0, Key, Flags: 0, 
 it.each([
   ["the command", exported],
   ["the HTTP API", served],
-])("the output of %s gives its texts and bytes, and is refused without the format", async (_, recordOf) => {
+])("the output of %s gives its texts and bytes, and its records alone do not prove the format", async (_, recordOf) => {
   const text = fc.string({ unit: "grapheme" });
   const bytes = fc.uint8Array().map((rest) => Buffer.from([0xff, ...rest]));
   await fc.assert(
@@ -38,7 +40,7 @@ it.each([
 });
 
 it("parses JSON values, and names the folders and flags that it leaves out", async () => {
-  const text = `[{"key":"a/","flags":0,"value":""},{"key":"a/b","flags":3304740253564472344,"value":"${base64("[1]")}"}]`;
+  const text = `[{"key":"a/","flags":0,"value":""},{"key":"a/b","flags":42,"value":"${base64("[1]")}"}]`;
   expect(await read(text, "consul", "json")).toEqual({
     pairs: [["a/b", [1]]],
     said: expect.stringMatching(/folders.*flags/s),
@@ -73,6 +75,20 @@ it.each([
   expect(/have a (\w+) in Consul/.exec(said)?.[1]).toBe(name);
 });
 
-it("refuses a key that a session has locked", async () => {
-  await expect(read([{ ...served("leader", "a"), Session: "adf4" }], "consul")).rejects.toThrow("--leased skip");
+it.each([
+  ["a session", JSON.stringify({ ...served("held", "a"), Session: "adf4" })],
+  ["a lock", `{"key":"held","flags":${0x2ddccbc058a50c18n},"value":""}`],
+  ["a semaphore", `{"key":"held","flags":${0xe0f69a2baa414de0n},"value":"YQ=="}`],
+  ["a semaphore in the HTTP API", `{"Key":"held","Flags":${0xe0f69a2baa414de0n},"Value":"YQ=="}`],
+  [
+    "a lock, whose flags a tool has rounded",
+    JSON.stringify({ ...exported("held", "a"), flags: Number(0x2ddccbc058a50c18n) }),
+  ],
+])("the key of %s is imported only as --leased says, in any format", async (_, record) => {
+  const text = `[{"key":"plain","flags":42,"value":"YQ=="},${record}]`;
+  for (const [shape, type] of [["consul"], ["jsonl"], [undefined, "bytes"]] as const) {
+    await expect(read(text, shape, type)).rejects.toThrow(/"held".*--leased skip/);
+    expect((await read(text, shape, type, "skip")).pairs).toEqual([["plain", expect.anything()]]);
+    expect((await read(text, shape, type, "keep")).pairs).toHaveLength(2);
+  }
 });
