@@ -55,8 +55,20 @@ it("--type overrides the field, and every field that is left out is named", () =
   });
 });
 
-it.each([null, "", 0, -1, "-1", "false", "FALSE"])("a field ttl with %j means no expiry, and is left out", (ttl) => {
-  expect(read({ key: "k", value: 1, ttl })).toEqual({ key: "k", value: 1, said: ['the field "ttl" is not imported'] });
+it.each([null, "", 0, -1, "-1", "false", "FALSE"])("a field ttl with %j means no expiry", (ttl) => {
+  expect(read({ key: "k", value: 1, ttl })).toEqual({ key: "k", value: 1, said: [] });
+});
+
+it.each<[Fields, number]>([
+  [{ ttl: "60s" }, 60_000],
+  [{ TTL: "1h30m" }, 5_400_000],
+  [{ ttl_seconds: 60 }, 60_000],
+  [{ ttlSeconds: "60" }, 60_000],
+  [{ ttlSeconds: 1.1 }, 1100],
+  [{ ttlSeconds: "5m" }, 300_000],
+  [{ ttlMs: 62_227.4 }, 62_228],
+])("the lifetime %j names its unit, and is %d ms", (fields, ttlMs) => {
+  expect(read({ key: "k", value: 1, ...fields })).toEqual({ key: "k", value: 1, ttlMs, said: [] });
 });
 
 it("an integer is a key", () => {
@@ -89,8 +101,10 @@ it.each<[Fields, Flags, string]>([
   [{ key: "k", value: 1, ttlMs: "soon" }, {}, "the expiry must be"],
   [{ key: "k", value: 1, ttlMs: "3.000" }, {}, 'not "3.000"'],
   [{ key: "k", value: 1, ttlMs: "1M" }, {}, "the expiry must be"],
-  [{ key: "k", value: 1, ttl: 60 }, {}, 'pass --value-field "value"'],
-  [{ key: "k", value: 1, type: "json", ttl: 60 }, {}, "remove the field"],
+  [{ key: "k", value: 1, ttl: 60 }, {}, "rename the field to ttlSeconds or ttlMs"],
+  [{ key: "k", value: "1", TTL: "60" }, cells, "rename the field to ttlSeconds or ttlMs"],
+  [{ key: "k", value: 1, expires: 60 }, {}, 'pass --value-field "value"'],
+  [{ key: "k", value: 1, type: "json", expires: 60 }, {}, "remove the field"],
   [{ key: "k", value: "1", "Expires at": "2027-01-01" }, cells, '"Expires at" looks like an expiry'],
   [{ key: "k", value: 1, ttlMs: null, session_ttl: 5 }, {}, '"session_ttl" looks like an expiry'],
   [{ key: "k", value: 1, ttlMs: null, expired: 1 }, {}, "remove the field"],
