@@ -58,7 +58,7 @@ describe("every format", () => {
     ["semicolons", 'sep=;\nKey;VALUE\n007;12345678901234567890\né;"a, ""b""\nc"'],
     ["tabs, and swapped columns", 'value\tkey\n12345678901234567890\t007\n"a, ""b""\nc"\té'],
     ["spaces after commas", 'key, value\n007, 12345678901234567890\né, "a, ""b""\nc"'],
-    ["a title and empty rows", `Our "keys", 2026\n,\n${csv.replace("\n", ",\n\n,,\n")},\n`],
+    ["a title and empty rows", `Our "keys" of 2026\n,\n${csv.replace("\n", ",\n\n,,\n")},\n`],
     ["a repeated header and row", csv + csv],
     ["comments between entries", `// ours\n[ # two\n${JSON.stringify(records).slice(1)} // end`],
     ["etcd's fields in another order", JSON.stringify({ count: 2, kvs, header: {} })],
@@ -241,7 +241,8 @@ describe("what the nodes would refuse", () => {
     expect((await contents()).size).toBe(0);
   });
 
-  it("an export that may not look for counters needs --no-counters", async () => {
+  it("does not stop the export of a user who may read only its prefix", async () => {
+    await from.put("a1", 1);
     const { admin } = await cluster().connect();
     await admin.setAccess("any", { read: ["from/a"], write: [] });
     onTestFinished(async () => {
@@ -250,7 +251,8 @@ describe("what the nodes would refuse", () => {
     });
     await vi.waitFor(() => expect(from.get("b")).rejects.toMatchObject({ code: "FORBIDDEN" }), patience);
     const args = ["kv export from a --out", path("a.jsonl")] as const;
-    expect(await quorate(...args)).toMatchObject({ code: 1, err: expect.stringMatching(/--no-counters.*FORBIDDEN/) });
+    expect(await quorate(...args)).toMatchObject({ code: 0, err: expect.stringMatching(/counters.*quorate backup/) });
+    expect(readFileSync(path("a.jsonl"), "utf8")).toBe('{"key":"a1","value":1}\n');
     expect(await quorate(...args, "--no-counters")).toMatchObject({ code: 0, err: "" });
   });
 

@@ -1,6 +1,6 @@
 // @module-tag slow
-/** An export and an import make nothing permanent, and reset no counter (docs/guides/IMPORT.md). */
-import { existsSync } from "node:fs";
+/** An export and an import make nothing permanent, and name the counters that they lack (docs/guides/IMPORT.md). */
+import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { useCommandLine } from "./in-process.ts";
 
@@ -13,25 +13,20 @@ async function storeNamed(name: string) {
   return client.keyspace(name);
 }
 
-it.each(["demo", "spread"])("an export of %s is refused if a counter has its prefix", async (name) => {
+it.each(["demo", "spread"])("an export of %s has its entries, and says so if it lacks a counter", async (name) => {
   const store = await storeNamed(name);
   await Promise.all([store.put("invoices/1", 1), store.acquire("invoices/lock")]);
   expect(await quorate(`kv export ${name} --out`, path("all.jsonl"))).toMatchObject({ code: 0, err: "" });
   await store.counter("invoices/number").add(4711);
-  for (const rest of ["", " invoices/", " --json"]) {
-    const { code, err } = await quorate(`kv export ${name}${rest} --out`, path("refused.jsonl"));
-    expect([code, err, existsSync(path("refused.jsonl"))]).toEqual([
-      1,
-      expect.stringContaining("--no-counters"),
-      false,
-    ]);
-  }
-  const report = async (rest: string) =>
-    JSON.parse((await quorate(`kv export ${name} ${rest} --json --out`, path("all.jsonl"))).out);
-  expect([await report("invoices/ --no-counters"), await report("orders/")]).toEqual([
-    { exported: 1 },
-    { exported: 0 },
-  ]);
+  const exported = async (rest: string) => {
+    const { code, err } = await quorate(`kv export ${name}${rest} --out`, path("all.jsonl"));
+    return { code, err, text: readFileSync(path("all.jsonl"), "utf8") };
+  };
+  const text = '{"key":"invoices/1","value":1}\n';
+  for (const rest of ["", " invoices/", " --json"])
+    expect(await exported(rest)).toEqual({ code: 0, err: expect.stringMatching(/counters.*quorate backup/), text });
+  expect(await exported(" --no-counters")).toEqual({ code: 0, err: "", text });
+  expect(await exported(" orders/")).toEqual({ code: 0, err: "", text: "" });
 });
 
 it.each(["demo", "spread"])("an entry of a session in %s reaches no copy unasked", async (name) => {
