@@ -1,5 +1,5 @@
 /** Parses the JSON that people write, and locates its faults. No message quotes the text, which may hold a secret. */
-import { type JSONVisitor, printParseErrorCode, visit } from "jsonc-parser";
+import { createScanner, type JSONVisitor, printParseErrorCode, visit } from "jsonc-parser";
 import { QuorateError } from "../errors.ts";
 
 export interface JsonFault {
@@ -46,9 +46,28 @@ export function parseJson(what: string, text: string): unknown {
  * Like `parseJson`, but it accepts comments and trailing commas. It refuses a repeated name, which would hide a field.
  */
 export function parseJsonWithComments(what: string, text: string): unknown {
-  const json = withoutComments(text, { hasUniqueNames: true });
+  const json = withoutComments(withoutHashComments(text), { hasUniqueNames: true });
   if (typeof json !== "string") throw notJson(what, json);
   return JSON.parse(json) as unknown;
+}
+
+/** The configuration of NATS has such comments. The parser does not know them, but its scanner skips the strings. */
+function withoutHashComments(text: string): string {
+  const scanner = createScanner(text);
+  const lineEnd = /[\r\n]|$/g;
+  let kept = "";
+  let start = 0;
+  while (scanner.getPosition() < text.length) {
+    scanner.scan();
+    const offset = scanner.getTokenOffset();
+    const column = /["/]/.test(text.charAt(offset)) ? -1 : text.slice(offset, scanner.getPosition()).indexOf("#");
+    if (column === -1) continue;
+    kept += text.slice(start, offset + column);
+    lineEnd.lastIndex = offset;
+    start = lineEnd.exec(text)?.index ?? text.length;
+    scanner.setPosition(start);
+  }
+  return kept + text.slice(start);
 }
 
 /**

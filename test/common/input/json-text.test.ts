@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { jsonFaultIn, parseJsonWithComments, withoutComments } from "#common/input/json-text";
 
 it("comments and trailing commas change no value", () => {
-  const comments = fc.constantFrom("", ' // a, "b" ]', " /* é😀, } */");
+  const comments = fc.constantFrom("", ' // a, "b" ]', " /* é😀, # } */", ' # a, "b /* ]', " #");
   fc.assert(
     fc.property(
       fc.jsonValue({ stringUnit: "binary", maxDepth: 4 }),
@@ -43,7 +43,7 @@ it.each([
   ['{"a": Infinity}', "JSON has no Infinity"],
   ['{"a": [-Infinity]}', "JSON has no -Infinity"],
   ['{"a": True}', "in lower case"],
-  ["# ours\n{}", "# begins no comment"],
+  ["# ours\n{a}", "(line 2, column 2)"],
   ["```json\n{}\n```", "Markdown fence"],
   ['{"a": {"b": 1}, "b": 1,\n"a": 2}', "(line 2, column 1): the object has this name twice"],
   [`// deep\n${"[".repeat(1e6)}`, "nested deeper than 100 levels"],
