@@ -14,7 +14,7 @@ import { checkSchedule } from "#simulation/schedule-check";
 import { eventsOf, shrink } from "#simulation/shrink";
 import { profiles } from "#simulation/profiles";
 import { type Terminal, toJson } from "../terminal/output.ts";
-import { duration, listItems, timeIn, wholeNumber } from "../input/parse.ts";
+import { listItems, milliseconds, timeIn, wholeNumber } from "../input/parse.ts";
 import { buildName, Results } from "../simulate/results.ts";
 import { failureOf } from "../simulate/failure.ts";
 import { runSeeds } from "../simulate/pool.ts";
@@ -354,7 +354,7 @@ function namesOf<Name extends string>(names: readonly Name[]): (text: string) =>
 }
 
 function fsyncRange(text: string): [min: number, max: number] {
-  const [min = 0, max = min, ...more] = listItems(text).map(duration(1, 2000));
+  const [min = 0, max = min, ...more] = listItems(text).map(milliseconds(1, 2000));
   if (more.length > 0 || max < min)
     throw new InvalidArgumentError("Give one time, or the shortest and the longest, like 100,1000.");
   return [min, max];

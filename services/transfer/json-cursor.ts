@@ -4,6 +4,7 @@
  */
 import { jsonFaultIn } from "#common/input/json-text";
 import { maxLineLength } from "#common/input/lines";
+import { endFinder } from "./json-end.ts";
 import { parseLazily, withFields } from "./long-json.ts";
 import { at, malformed } from "./source.ts";
 
@@ -128,33 +129,4 @@ export class JsonCursor {
     for (let end = text.indexOf("\n"); end !== -1; end = text.indexOf("\n", end + 1)) this.#line += 1;
     this.#text = this.#text.slice(length);
   }
-}
-
-/**
- * Returns a function that takes the consecutive chunks of a value, and gives the offset of the value's end in the
- * chunk, or -1.
- */
-function endFinder(): (chunk: string) => number {
-  let depth = 0;
-  let isInString = false;
-  let isEscaped = false;
-  return (chunk) => {
-    for (let offset = 0; offset < chunk.length; offset += 1) {
-      const character = chunk.charAt(offset);
-      if (isInString) {
-        // A string cannot span lines. Stopping here keeps a missing quote from swallowing the following entries.
-        if (character === "\n") return offset;
-        isInString = isEscaped || character !== '"';
-        isEscaped = !isEscaped && character === "\\";
-        if (!isInString && depth === 0) return offset + 1;
-      } else if (character === '"') isInString = true;
-      else if (character === "{" || character === "[") depth += 1;
-      else if (depth === 0 && /[\s,\]}]/.test(character)) return offset;
-      else if (character === "}" || character === "]") {
-        depth -= 1;
-        if (depth === 0) return offset + 1;
-      }
-    }
-    return -1;
-  };
 }

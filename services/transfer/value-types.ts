@@ -2,6 +2,7 @@
 import { formatFault, jsonFaultIn } from "#common/input/json-text";
 import { invalid } from "../rpc/arguments.ts";
 import { showValue } from "../rpc/values/value-text.ts";
+import { isMistypedJson } from "./mistyped-json.ts";
 import { parseLazily } from "./long-json.ts";
 import { writable } from "./long-json-encoder.ts";
 
@@ -33,23 +34,8 @@ export function typedValueOf(text: string, { asNumber, asText }: Remedies = byNo
   if (typeof value === "number" && showValue(value) !== text.trim())
     throw invalid(`the value would become the number ${value}: for that, ${asNumber}; to keep it as it is, ${asText}`);
   if (value !== undefined) return writable(value);
-  if (!resemblesJson(text)) return text;
+  if (!isMistypedJson(text)) return text;
   throw invalid(
-    `the value begins like JSON, but is not JSON${formatFault(jsonFaultIn(text))}. Correct it, or ${asText}`,
+    `the value looks like JSON, but is not JSON${formatFault(jsonFaultIn(text))}. Correct it, or ${asText}`,
   );
-}
-
-/** A comment or a Markdown fence, which may stand above JSON. */
-const preamble = /\s*(?:(?:\/\/|#|```).*|\/\*[^]*?\*\/)/y;
-/** The start of a log, an INI file, a link or an address: a label in brackets, and then more text. */
-const label = /^\[{1,2}(?![\s"'{[])(?=[^\]]*[\p{L}:])[^\],\n]*\]+\s*[^\s,;\]`]/u;
-
-function resemblesJson(text: string): boolean {
-  // A row of CSV or a quotation may begin with a quote too, but a broken string has one line, and a field has a colon.
-  if (/^\s*"(?:.*$|[^"\n]*"\s*:)/.test(text.trimEnd())) return true;
-  let start = 0;
-  for (preamble.lastIndex = 0; preamble.test(text);) start = preamble.lastIndex;
-  const rest = text.slice(start).trimStart().slice(0, 1024);
-  // Templates begin with `{{` or `{%`. The shell of Windows passes single quotes on.
-  return /^'?(?:\[|\{(?![{%]))/.test(rest) && !label.test(rest);
 }

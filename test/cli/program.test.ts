@@ -149,7 +149,7 @@ describe("which cluster", () => {
   });
 
   it("is the one of NATS_URL when there is no up.json", async () => {
-    await run(["kv", "get", "demo", "k", "--data", directory, "--timeout", "70"], { NATS_URL: "nats://other:1" });
+    await run(["kv", "get", "demo", "k", "--data", directory, "--timeout", "70ms"], { NATS_URL: "nats://other:1" });
     expect(cluster.connected).toEqual({ servers: "nats://other:1", cluster: "demo", timeoutMs: 70 });
   });
 

@@ -290,7 +290,7 @@ describe("quorate shell and quorate ring", () => {
   });
 
   it("ends with a retryable code only if no line has a lasting error", async () => {
-    const unanswered = "kv get demo k --timeout 1\n";
+    const unanswered = "kv get demo k --timeout 1ms\n";
     expect((await run(["shell"], unanswered)).err).toMatch(/1 of the lines.*\((UNAVAILABLE|TIMEOUT)\)\n$/);
     expect((await run(["shell"], `${unanswered}kv gett\n`)).err).toMatch(/2 of the lines.*\(INVALID_ARGUMENT\)\n$/);
   });

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
+import { duration } from "#cli/input/parse";
 import { printTerm } from "#cli/shell/terms";
 import { showValue } from "#services/rpc/values/value-text";
 import { typedValueOf } from "#services/transfer/value-types";
@@ -35,7 +36,11 @@ it("a bare number is printed back as it was typed, or refused", () => {
 });
 
 it("JSON with one character left out never becomes text", () => {
-  const values = fc.array(fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 2 })), { minLength: 1 });
+  // A string that loses its quote would set its brackets free, and the rest could then be any text.
+  const values = fc
+    .array(fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 2 }), { minKeys: 1 }), { minLength: 1 })
+    .map((list) => JSON.stringify(list).replaceAll(/"(?:[^"\\]|\\.)*"/g, (text) => text.replaceAll(/[[\]{}]/g, "_")))
+    .map((json) => JSON.parse(json) as unknown);
   const preambles = fc.constantFrom("", "// ours\n", "/* a\nb */ ", "# ours\n\n", "```json\n");
   fc.assert(
     fc.property(values, fc.nat(), preambles, fc.boolean(), (list, position, preamble, isList) => {
@@ -52,8 +57,39 @@ it("JSON with one character left out never becomes text", () => {
   );
 });
 
+it("JSON that words follow is text, and so are several lines of JSON", () => {
+  const json = fc.oneof(fc.string(), fc.array(fc.jsonValue()), fc.dictionary(fc.string(), fc.jsonValue()));
+  const words = fc.stringMatching(/^[,:.]? [a-e]+( [a-z\d]+){0,3}[.!?]?$/);
+  const lines = fc.array(fc.jsonValue(), { minLength: 1 }).map((all) => all.map((one) => `\n${JSON.stringify(one)}`));
+  fc.assert(
+    fc.property(
+      json,
+      fc.oneof(
+        words,
+        lines.map((all) => all.join("")),
+      ),
+      (value, rest) => {
+        const text = JSON.stringify(value) + rest;
+        expect(typedValueOf(text)).toBe(text);
+      },
+    ),
+  );
+});
+
 it.each([
   ["1.10", "--type json"],
+  ["{'a': 1}", "double quotes"],
+  ["['a']", "double quotes"],
+  ["{“a”: 1}", "double quotes"],
+  ['{\\"a\\":1}', "double quotes"],
+  ["[1,2,]", "remove the comma"],
+  ["[1 2]", "a comma is expected"],
+  ["[[1,2],[3", "--type text"],
+  ['{"a":"hel', "not closed"],
+  ['{"a":1}}', "continues after the value"],
+  ['{"a":1};', "continues after the value"],
+  ['{"a":1} // ours', "comments are not allowed"],
+  ['{"a":1},\n{"a":2}', "continues after the value"],
   ["1234e56", "--type text"],
   ["-", "--stdin"],
   ['{"a":1,}', "(line 1, column 8): remove the comma"],
@@ -72,6 +108,23 @@ it.each([
 it.each([
   "1.2.0",
   "007",
+  "[todo]",
+  "[1/3] done",
+  "[ ] buy milk",
+  "[2027-01-09]",
+  "[3 items]",
+  "[WARN, db] slow",
+  "[[wiki]]",
+  "[a-z]+",
+  "{name}",
+  "{name}, hi",
+  "{0} of {1}",
+  "{name:>10} has {count}",
+  "{count, plural, one {# item}}",
+  "{3F2504E0-4F89-11D3-9A0C-0305E82C3301}",
+  '"Hi" he said',
+  '"Hi", he said, "bye"',
+  '"Dune": 5 stars',
   "[INFO] started",
   "[server]\nports = [1, 2]\n",
   '# ours\n[remote "origin"]\nurl = a\n',
@@ -95,14 +148,24 @@ it("a file *.json loses its comments only with --type json, and has exact number
   expect(await stored()).toEqual({ id: 12345678901234567891n, a: [1.1] });
 });
 
-it.each([Buffer.from("Müller", "latin1"), Buffer.of(97, 0), Buffer.of(255, 254, 0, 0, 1, 0), Buffer.of(31, 139, 8)])(
-  "%j is no text, and needs --type bytes",
-  async (bytes) => {
-    await expectRefusal("save it as UTF-8", "kv put e k --file", save("bytes", bytes));
-    await quorate("kv put e k --type bytes --file", save("bytes", bytes));
+it("a file that is not text is stored as its bytes, unless it was to be text or JSON", async () => {
+  const starts = fc.constantFrom(Buffer.from("\x89PNG\r\n", "latin1"), Buffer.of(31, 139, 8), Buffer.of(97, 0));
+  await expectRefusal("save it as UTF-8", "kv put e k --type text --file", save("bytes", Buffer.of(252)));
+  await expectRefusal("save it as UTF-8", "kv put e k --file", save("a.json", Buffer.from('"Müller"', "latin1")));
+  for (const [start, rest] of fc.sample(fc.tuple(starts, fc.uint8Array()), 10)) {
+    const bytes = Buffer.concat([start, rest]);
+    expect(await quorate("kv put e k --file", save("bytes", bytes))).toMatchObject({ code: 0, err: "" });
     expect(await stored()).toEqual(bytes);
-  },
-);
+  }
+});
+
+it.each(['{"n":1}\n', '{"n":1}\n{"n":2}\n', '{"n":1,}\n'])("a file *.jsonl with %j is text", async (text) => {
+  for (const name of ["events.jsonl", "events.NDJSON"]) {
+    await store.put("k", "old");
+    expect(await quorate("kv put e k --file", save(name, text))).toMatchObject({ code: 0, err: "" });
+    expect(await stored()).toBe(text);
+  }
+});
 
 it("a dash is no byte either", () => expectRefusal("--stdin", "kv put e k - --type bytes"));
 
@@ -110,6 +173,16 @@ it.each(["60", "1M", "6 M", "1.5"])("the time %j needs a clear unit", async (tim
   for (const command of ["kv put e k v --ttl", "kv touch e k --ttl", "kv import e --ttl"])
     await expectRefusal("with a unit", command, time);
   await expectRefusal("with a unit", "lock job --ensemble e --wait", time, "--", "true");
+});
+
+it.each(["1", "5", "99"])("the time %j could be seconds, so no flag takes it for milliseconds", async (time) => {
+  for (const command of [
+    "kv put e k v --timeout",
+    "gateway --nats nats://127.0.0.1:1 --timeout",
+    "lock job --ensemble e --ttl",
+  ])
+    await expectRefusal(`needs a unit, as in ${time}s`, command, time);
+  expect([duration(1, 1000)(`${time}ms`), duration(1, 1000)("100")]).toEqual([Number(time), 100]);
 });
 
 it("the value of an election follows the same rule", () =>
