@@ -93,6 +93,7 @@ export function jsonFaultIn(text: string, { hasUniqueNames = false, onExtra }: R
   const open: (Set<string> | undefined)[] = [];
   /** The offset of a comma that no value has followed yet. */
   let comma: number | undefined;
+  let hasEnded = false;
   const begin = (offset: number): void => {
     comma = undefined;
     if (open.push(hasUniqueNames ? new Set() : undefined) > maxDepth)
@@ -102,6 +103,7 @@ export function jsonFaultIn(text: string, { hasUniqueNames = false, onExtra }: R
     if (comma !== undefined) onExtra?.(comma, 1);
     comma = undefined;
     open.pop();
+    hasEnded = open.length === 0;
   };
   const visitor: JSONVisitor = {
     ...{ onArrayBegin: begin, onObjectBegin: begin, onArrayEnd: end, onObjectEnd: end },
@@ -115,7 +117,12 @@ export function jsonFaultIn(text: string, { hasUniqueNames = false, onExtra }: R
     onError: (code, offset) => {
       const isAfterComma = comma !== undefined && /[\]}]/.test(text.charAt(offset));
       const reason = isAfterComma ? "remove the comma before the bracket" : reasonAt(text.slice(offset, offset + 10));
-      throw new Stop(offset, reason ?? reasons[printParseErrorCode(code)] ?? "the character is unexpected");
+      const name = printParseErrorCode(code);
+      const isAfterValue = hasEnded && name === "InvalidSymbol";
+      throw new Stop(
+        offset,
+        reason ?? reasons[isAfterValue ? "EndOfFileExpected" : name] ?? "the character is unexpected",
+      );
     },
   };
   try {
