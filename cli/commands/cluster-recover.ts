@@ -29,7 +29,10 @@ export const recoverCommand: ClusterCommand = {
         "the node that becomes the only member; with --all by default one of each ensemble's survivors",
       )
       .option("--all", "recover every ensemble that has lost its majority, root first")
-      .option("--empty", "an ensemble or shard of which no copy answers starts again without data")
+      .option(
+        "--empty",
+        "an ensemble or shard of which no copy answers starts again without data, and waits for a restore",
+      )
       .option("-y, --yes", "the warning was read: do it"),
   isLong: true,
   example: "quorate cluster recover accounts --node n2 --yes",
@@ -58,7 +61,7 @@ export const discardCommand: ClusterCommand = {
 };
 
 const restoreAdvice = (names: readonly string[]): string =>
-  `To get the data of a backup back, call quorate restore FILE --merge ${names.map((name) => `--only ${name}`).join(" ")}`;
+  `Clients are kept out until you call quorate restore FILE --only ${names.join(",")}. Without a backup, see quorate cluster health`;
 
 /** What an operator must know before the lost members' data is given up. */
 async function recover(
@@ -71,7 +74,8 @@ async function recover(
     if (yes !== true)
       await warn(terminal, `this gives up all data of ${ensemble}. Do it only when its members are gone for good.`);
     await internalsOf(client.admin).recoverEmpty(ensemble, node, within(timeout));
-    return done(`${ensemble} is empty, and ${node} is its only member. ${restoreAdvice([ensemble])}`);
+    const advice = ensemble === rootEnsemble ? "" : `. ${restoreAdvice([ensemble])}`;
+    return done(`${ensemble} is empty, and ${node} is its only member${advice}`);
   }
   const { ensembles } = await client.status(within(timeout));
   const { views = [], peers = [] } = ensembles[ensemble] ?? {};
@@ -150,7 +154,7 @@ function withoutCopyAdvice(lost: readonly string[], kept: readonly (readonly [st
   );
   const useOlder =
     older.length === 0 ? "" : `. A former member has an older copy: quorate cluster recover ${formatList(older)}`;
-  return `${useOlder}. If all copies are gone for good, add --empty, and then restore a backup with --only and --merge`;
+  return `${useOlder}. If all copies are gone for good, add --empty, and then restore a backup with --only`;
 }
 
 /** @returns the error of each failure, by ensemble. */

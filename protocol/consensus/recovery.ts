@@ -38,12 +38,6 @@ export function firstEpochIn(options: string): number | null {
   return isFirstEpoch(firstEpoch) ? firstEpoch : null;
 }
 
-/** Returns the epoch in which an ensemble was last recovered without data, or 0. @param options as for `firstEpochIn`. */
-export function emptiedAtIn(options: string): number {
-  const { emptiedAt } = (fromJson(options) ?? {}) as { readonly emptiedAt?: unknown };
-  return Number.isSafeInteger(emptiedAt) ? Math.max(0, emptiedAt as number) : 0;
-}
-
 /** What the entry of an adopted ensemble keeps, so that each member can convert its record by itself (PROTOCOL R33). */
 export interface Adoption {
   /** This is above all earlier promises, or 0 if no member has a record. */
@@ -57,10 +51,6 @@ export function adoptionIn(options: string): Adoption | undefined {
   const { adoption } = (fromJson(options) ?? {}) as { readonly adoption?: Partial<Adoption> | null };
   const isValid = Number.isSafeInteger(adoption?.epoch) && typeof adoption?.hadLeader === "boolean";
   return isValid ? (adoption as Adoption) : undefined;
-}
-
-export function withEmptiedAt(options: string, emptiedAt: number): string {
-  return JSON.stringify({ firstEpoch: firstEpochIn(options) ?? 0, emptiedAt, adoption: adoptionIn(options) });
 }
 
 function fromJson(text: string): unknown {

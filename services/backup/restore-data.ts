@@ -1,11 +1,7 @@
-/**
- * Writes one data line of a backup. Each write can be repeated, and none undoes what a client has written during
- * the restore.
- */
+/** Writes one data line of a backup. Each write can be repeated, because it changes nothing that exists. */
 import { isDeepStrictEqual } from "node:util";
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
-import type { SavedCounter } from "#protocol/operations/saved-locks";
 import { internalsOf } from "../cluster/client-internals.ts";
 import type { CallOptions, EnsembleClient } from "../types/public-types.ts";
 import { shardIn } from "../rpc/tags.ts";
@@ -22,16 +18,14 @@ export interface Destination {
   readonly stores: readonly EnsembleClient[];
   /** Those of `stores` that can get keys of the saved ensemble. */
   readonly receivers: readonly EnsembleClient[];
+  /** Whether the key lies in a shard that this restore fills. */
+  isFilling(key: string): boolean;
 }
 
-/**
- * @param isContinued whether an interrupted restore may have written the line.
- * @returns false if a client has written the key, so that it does not have the value of the backup.
- */
+/** @returns false if the key or counter exists with another value. */
 export function restoreDataLine(
   { name: target, stores, receivers }: Destination,
   line: DataLine,
-  isContinued: boolean,
   timing: Timing,
 ): Promise<boolean> {
   const write = async (call: CallOptions): Promise<boolean> => {
@@ -41,7 +35,7 @@ export function restoreDataLine(
     else if ("semaphore" in line) await internalsOf(shardIn(stores, line.semaphore)).restoreSize(line, call);
     // The key of a receipt does not name its counter, which can lie in any of the receivers.
     else if ("receipt" in line) for (const store of receivers) await internalsOf(store).restoreCount(line, call);
-    else return writeCounter(shardIn(stores, line.counter), line, isContinued, call);
+    else return (await internalsOf(shardIn(stores, line.counter)).restoreCount(line, call)) === line.count;
     return true;
   };
   return repeat(timing, write).catch((cause: unknown) => {
@@ -70,20 +64,4 @@ async function writeEntry(
     const present = await store.get(key, call);
     if (present !== undefined) return isDeepStrictEqual(present.value, value);
   }
-}
-
-/** The saved count is added to whatever clients have added, so a counter never goes back. */
-async function writeCounter(
-  store: EnsembleClient,
-  line: SavedCounter,
-  isContinued: boolean,
-  call: CallOptions,
-): Promise<boolean> {
-  const { counter: name, count, once } = line;
-  // A release up to 0.3.0 may have added the total, and has then forgotten that after a day.
-  const mayBeDone = async (): Promise<boolean> =>
-    isContinued && (await internalsOf(store).readCount(name, call)) === count;
-  if (once === undefined && (await mayBeDone())) return true;
-  // A count of 0 changes no total, but the receipts of a counter count only while it exists.
-  return (await internalsOf(store).restoreCount(line, call)) === count || count === 0;
 }

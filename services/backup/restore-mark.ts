@@ -8,8 +8,8 @@ import type { EntryLine } from "./file-format.ts";
 export const olderUnfinishedKey = "quorate restore is not finished";
 
 /**
- * The key of an entry that an ensemble has while a restore writes to it beside its clients: a merge, or any restore of
- * a release up to 0.9.0. No file contains its own hash, so no restored entry has this key.
+ * The mark of a restore that wrote beside the clients: a merge of 0.10.0, or any restore of an earlier release. Such a
+ * restore is never continued, because that would bring back what the clients have deleted.
  */
 export function unfinishedKey(sha256: string): string {
   return `${olderUnfinishedKey}: ${sha256}`;
@@ -17,31 +17,37 @@ export function unfinishedKey(sha256: string): string {
 
 export const closingPrefix = `${olderUnfinishedKey} (closed): `;
 
-/** The mark of every other restore. While an ensemble has it, its leader serves only requests with `restorePass`. */
+/**
+ * The mark of a restore. While an ensemble has it, its leader serves only requests with `restorePass`. No file contains
+ * its own hash, so no restored entry has this key.
+ */
 export function closingKey(sha256: string): string {
   return closingPrefix + sha256;
 }
 
-/**
- * Returns the mark of a restore, and those that an interrupted restore of the same file has left if it had other
- * options, or was of an earlier release.
- */
-export function marksOf(sha256: string, merges: boolean): { own: string; others: readonly string[] } {
-  const [closing, open] = [closingKey(sha256), unfinishedKey(sha256)];
-  return { own: merges ? open : closing, others: [merges ? closing : open, olderUnfinishedKey] };
-}
+/** Stands for the hash of a backup that is not known yet. */
+export const noHash = "0".repeat(64);
 
 /**
- * A restore or a backup sends this as the `version` of requests that compare no version. It needs no field of its own
- * therefore.
+ * The mark of an ensemble that waits for a restore, which replaces it by its own. It has the form of every closing mark,
+ * so a leader of 0.10.0 obeys it too.
  */
+export const waitingKey = closingKey(noHash);
+
+/** A restore or a backup sends this as the `version` of requests that compare no version, so it needs no field. */
 export const restorePass = "restore";
 
-/**
- * The name of a semaphore whose stored size records that a restore has filled an emptied ensemble. Unlike an entry, it
- * appears in no list, survives `clear`, and does not occupy the ensemble. It is lost together with the data.
- */
-export const filledMark = "quorate restore has filled this ensemble";
+/** Says what a mark means for the ensemble, and what its operator can do. */
+export function describeMark(ensemble: string, key: string): string {
+  const removal = `quorate kv delete ${ensemble} "${key}"`;
+  const file = `the backup whose hash begins with ${markedHashOf(key)?.slice(0, 12)}`;
+  if (key === waitingKey)
+    return `${ensemble} has no data, and is closed until quorate restore FILE --only ${ensemble} fills it. To use it empty, call ${removal}`;
+  const remedy = isClosingKey(key)
+    ? `Unless it still runs, repeat quorate restore with --continue, and ${file}. To give it up, delete the ensemble, or accept its partial data with`
+    : `It was open to clients meanwhile, so restore ${file} under another name, copy what is missing, and call`;
+  return `the restore of ${ensemble} is not finished, so it may have only a part of its data. ${remedy} ${removal}`;
+}
 
 export function isMark({ key, value }: EntryLine): boolean {
   if (!key.startsWith(olderUnfinishedKey)) return false;

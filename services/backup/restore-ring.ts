@@ -3,13 +3,29 @@ import { QuorateError } from "#common/errors";
 import type { QuorateClient } from "../types/public-types.ts";
 import { RingBackupCalls } from "../ring/client/ring-backup.ts";
 import type { RingLine } from "./file-format.ts";
-import { repeat, type Timing } from "./job.ts";
+import { type Job, repeat } from "./job.ts";
+
+/**
+ * A ring that is in use may have removed the tombstones of saved keys, which a restore would then bring back.
+ * @throws QuorateError ENSEMBLE_EXISTS, or UNAVAILABLE if most nodes have not counted their keys.
+ */
+export function checkRingEmpty(client: QuorateClient, job: Job): Promise<void> {
+  const { noRing, ringOnly } = job.wording;
+  const advice = `nothing was written. Leave the ring out with ${noRing}. To merge the saved ring into it, which can bring deleted keys back, restore it with ${ringOnly}`;
+  return repeat(job, async (call) => {
+    const { nodes, ring = {} } = await client.status(call);
+    const reports = nodes.flatMap((node) => ring[node] ?? []);
+    if (reports.some(({ keys }) => keys > 0)) throw new QuorateError("ENSEMBLE_EXISTS", `the ring has data: ${advice}`);
+    if (2 * reports.filter(({ state }) => state !== "loading" && state !== "disabled").length <= nodes.length)
+      throw new QuorateError("UNAVAILABLE", `too few nodes say whether the ring has data: ${advice}`);
+  });
+}
 
 /**
  * Writes an entry with its original stamp, so a repetition changes nothing.
  * @returns false if the ring has a newer write of the key, which stays.
  */
-export async function restoreRingLine(client: QuorateClient, line: RingLine, timing: Timing): Promise<boolean> {
+export async function restoreRingLine(client: QuorateClient, line: RingLine, job: Job): Promise<boolean> {
   const calls = RingBackupCalls.of(client);
   if (calls === undefined) throw new QuorateError("CONFIG", "this client cannot restore the ring");
   const {
@@ -21,10 +37,10 @@ export async function restoreRingLine(client: QuorateClient, line: RingLine, tim
   const required = Math.floor(n / 2) + 1;
   const counts = { n, required, primaries: Math.min(required, n - 1) };
   let isWritten = true;
-  await repeat(timing, async () => {
+  await repeat(job, async () => {
     const result = await calls.request(
       { op: value === null ? "delete" : "put", bucket, key, value, stamp, ...counts },
-      timing.timeoutMs,
+      job.timeoutMs,
     );
     const reasons = (result?.replies ?? []).flatMap(({ body }) => (body.kind === "error" ? body.reason : []));
     isWritten = !reasons.includes("stale");
@@ -38,7 +54,7 @@ export async function restoreRingLine(client: QuorateClient, line: RingLine, tim
     );
   }).catch((error: unknown) => {
     if (!(error instanceof QuorateError) || error.code !== "UNAVAILABLE") throw error;
-    const advice = "Some replicas may have it. The restore of the ring is not finished, and can be repeated";
+    const advice = `Some replicas may have it. The restore of the ring is not finished: repeat it with ${job.wording.continue}`;
     throw new QuorateError("UNKNOWN_OUTCOME", `${error.message}. ${advice}`, { cause: error });
   });
   return isWritten;

@@ -6,7 +6,6 @@
 import { invariant } from "#common/errors";
 import type { ClusterHealth } from "#protocol/cluster/health";
 import type { EnsembleName, NodeName } from "#protocol/identifiers";
-import type { EnsembleHistory } from "#protocol/messages";
 import type { SavedCounter, SavedReceipt, SavedSemaphore } from "#protocol/operations/saved-locks";
 import type { ClaimedLock } from "../features/lists/client/claimed-locks.ts";
 import type { Occupancy } from "../features/lists/client/occupancy.ts";
@@ -50,15 +49,14 @@ export interface EnsembleInternals extends StoreInternals {
    * @param begin returns an empty sink. It is called again if the snapshot has to start over.
    */
   readSnapshot(begin: () => SnapshotSink, timeoutMs: number, signal?: AbortSignal): Promise<number>;
-  /** Looks for any entry, counter or held lock. @param ignored a key that does not count. */
-  readOccupancy(ignored: string): Promise<Occupancy>;
+  /** Looks for any entry, counter or held lock. @param ignored the keys that do not count. */
+  readOccupancy(ignored: readonly string[]): Promise<Occupancy>;
   /** Returns the semaphores whose size `resize` has set. */
   readResized(options: CallOptions): Promise<SavedSemaphore[]>;
-  /** Writes a counter or a receipt of a backup at most once, and returns the count after that write. */
+  /** Writes a counter or a receipt of a backup unless it exists, and returns the count that it has then. */
   restoreCount(line: SavedCounter | SavedReceipt, options: CallOptions): Promise<number>;
   /** Gives a semaphore the size that it has in a backup. */
   restoreSize(line: SavedSemaphore, options: CallOptions): Promise<void>;
-  readCount(counter: string, options: CallOptions): Promise<number>;
   /**
    * Returns the same ensemble, with requests that its leader serves although a restore has closed it. Its locks,
    * semaphores and counters get no such right: use the calls above for them.
@@ -71,13 +69,13 @@ export interface AdminInternals {
   accept(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   setPaused(isPaused: boolean, options?: CallOptions): Promise<void>;
   plan(options?: CallOptions): Promise<ClusterPlan>;
-  /** Returns what the nodes know of an ensemble or a keyspace, also of a deleted one. */
-  historyOf(name: string, options?: CallOptions): Promise<EnsembleHistory>;
+  /** Returns the highest epoch that the nodes know of an ensemble or a keyspace, also of a deleted one. */
+  lastEpochOf(name: string, options?: CallOptions): Promise<number>;
   /** Lets a leaving node stay. A `remove` that still waits fails with CANCELLED. */
   cancelRemoval(node: NodeName, options?: CallOptions): Promise<void>;
   /** Withdraws a change of members whose new members still copy the data. */
   cancelChange(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
-  /** Like `AdminClient.recover`, for an ensemble of which no copy answers. It then has no data. */
+  /** Like `AdminClient.recover`, for an ensemble of which no copy answers. It is then closed until a restore. */
   recoverEmpty(ensemble: EnsembleName, node: NodeName, options?: CallOptions): Promise<void>;
   /** Deletes the node's copies that a recovery has left out, and returns their number. */
   discard(node: NodeName, options?: CallOptions): Promise<number>;

@@ -13,11 +13,15 @@ import { lastEpochOf } from "#protocol/cluster/deleted-ensembles";
 import { ensembleIdOf } from "#protocol/cluster/ensemble-id";
 import { formatList } from "#protocol/cluster/root-operations";
 import { initialFact, noPromise } from "#protocol/consensus/fact";
-import { withEmptiedAt } from "#protocol/consensus/recovery";
+import type { StoredObject } from "#protocol/consensus/object";
 import { newestView } from "#protocol/consensus/views";
 import { type EnsembleName, type NodeName, nodeOf, type PeerId, peerLabel } from "#protocol/identifiers";
 import type { Clock, Storage } from "#protocol/ports";
+import { noHash, waitingKey } from "../backup/restore-mark.ts";
 import type { Manager } from "../cluster/manager/manager.ts";
+import { versionOf } from "../consensus/leader/results.ts";
+import { encodeValue } from "../rpc/values/values.ts";
+import { contentHash } from "../storage/objects/content-hash.ts";
 import type { ObsoleteCopies } from "./obsolete-copies.ts";
 import type { PeerSet } from "./peer-set.ts";
 import { problemOf } from "./status.ts";
@@ -152,10 +156,10 @@ export class PeerCommands {
       restartWaitMs: 0,
     };
     const epoch = Math.max(merged, lastEpochOf(info), placedAt(state, info).epoch);
+    if (mayBeEmpty && ensemble !== rootEnsemble) await this.#peers.storeAhead(id, waitingMark(epoch + 1));
     const { viewVsn: vsn, views } = this.#peers.recoverFrom({ id, peer, record: stored }, epoch);
-    const options = mayBeEmpty ? withEmptiedAt(info.options, vsn.epoch) : info.options;
     // The manager would stop a peer that the cluster state does not list.
-    manager?.report({ ...emptyState(state.id, true), ensembles: [{ ...info, vsn, views, leader: "", options }] });
+    manager?.report({ ...emptyState(state.id, true), ensembles: [{ ...info, vsn, views, leader: "" }] });
   }
 
   /**
@@ -184,4 +188,12 @@ export class PeerCommands {
     const message = `${this.#node} does not serve ${ensemble} after ${timeoutMs} ms: ${cause}. The recovery goes on; read the log of ${this.#node}`;
     throw new QuorateError("UNKNOWN_OUTCOME", message);
   }
+}
+
+/** The only object with which an emptied ensemble starts. It keeps the clients out until a restore has filled it. */
+function waitingMark(epoch: number): StoredObject {
+  const ballot = { epoch, seq: 1 };
+  const version = versionOf(ballot);
+  const value = encodeValue(noHash, Infinity);
+  return { key: waitingKey, value, version, ballot, hash: contentHash(waitingKey, version, value) };
 }

@@ -1,12 +1,14 @@
 /**
- * Keeps clients out of an ensemble that has the closing mark of a restore, and therefore only a part of its data. The
- * mark is an ordinary entry, so it outlasts the restore's process and each change of leader.
+ * Keeps clients out of an ensemble that has the closing mark of a restore, and therefore only a part of its data, and
+ * keeps restores out of every other one. The mark is an ordinary entry, so it outlasts the restore's process and each
+ * change of leader.
  */
 import type { StoredObject } from "#protocol/consensus/object";
+import type { EnsembleName } from "#protocol/identifiers";
 import type { ClientRequest } from "#protocol/messages";
 import { decodeCommit } from "#protocol/operations/commit";
 import { isWriteOp, operations } from "#protocol/operations/operations";
-import { closingKey, closingPrefix, isClosingKey, markedHashOf, restorePass } from "../backup/restore-mark.ts";
+import { closingKey, closingPrefix, describeMark, isClosingKey, restorePass } from "../backup/restore-mark.ts";
 import type { Operation } from "../consensus/leader/operation.ts";
 import { invalidArgument, type Result, unavailable } from "../consensus/leader/results.ts";
 import type { PeerObjects } from "../consensus/objects.ts";
@@ -14,11 +16,13 @@ import type { PeerObjects } from "../consensus/objects.ts";
 const reserved = invalidArgument(`only a restore may write the key "${closingKey("HASH")}": choose another key`);
 
 export class RestoreGate {
+  readonly #ensemble: EnsembleName;
   readonly #objects: PeerObjects;
   /** The marks that the ensemble has or has had. It is nearly always empty, so a request costs no lookup. */
   readonly #candidates = new Set<string>();
 
-  constructor(objects: PeerObjects) {
+  constructor(ensemble: EnsembleName, objects: PeerObjects) {
+    this.#ensemble = ensemble;
     this.#objects = objects;
   }
 
@@ -34,18 +38,20 @@ export class RestoreGate {
   }
 
   refusal(request: ClientRequest): Result | null {
-    if (hasPass(request)) return null;
+    if (hasPass(request)) return this.#refusalOfRestore(request);
     if (writesMark(request)) return reserved;
     const mark = this.#mark();
     if (mark === undefined) return null;
     const { key, access } = operations[request.op];
     // Sessions stay alive, health is checked, and an operator can delete the mark.
     if (access === "session" || access === "none" || (key === "data" && isClosingKey(request.key))) return null;
-    return unavailable(
-      "a restore into the ensemble is not finished. Unless it still runs, repeat quorate restore with --continue, " +
-        `and the backup whose hash begins with ${markedHashOf(mark)?.slice(0, 12)}. ` +
-        `To give it up, delete the ensemble, or accept its partial data by deleting the key "${mark}"`,
-    );
+    return unavailable(describeMark(this.#ensemble, mark));
+  }
+
+  /** An operator or a second run of the restore may have opened the ensemble, and clients may have deleted keys since. */
+  #refusalOfRestore({ op, key }: ClientRequest): Result | null {
+    if (!isWriteOp(op) || op === "delete" || isClosingKey(key) || this.#mark() !== undefined) return null;
+    return invalidArgument(`${this.#ensemble} is open to clients, so no restore may write to it`);
   }
 
   /** A watch that is older than the mark gets no changes meanwhile. It notices the gap, and catches up afterwards. */
@@ -68,7 +74,7 @@ export class RestoreGate {
 }
 
 /** The version of `update` and `safeDelete` is a user's text. */
-function hasPass({ op, version }: ClientRequest): boolean {
+export function hasPass({ op, version }: ClientRequest): boolean {
   return version === restorePass && op !== "update" && op !== "safeDelete";
 }
 

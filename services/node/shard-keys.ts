@@ -8,12 +8,12 @@ import { parseShard, shardNames } from "#protocol/cluster/keyspace";
 import type { EnsembleName } from "#protocol/identifiers";
 import type { ClientRequest } from "#protocol/messages";
 import { decodeCommit } from "#protocol/operations/commit";
-import { describeKey, isLockKey, kindOfLock, nameOfLock } from "#protocol/operations/lock";
+import { describeKey, isLockKey, nameOfLock } from "#protocol/operations/lock";
 import { userKeyOf } from "#protocol/operations/stored-key";
 import type { Storage } from "#protocol/ports";
-import { filledMark, olderUnfinishedKey } from "../backup/restore-mark.ts";
 import type { PeerHost } from "../consensus/peer-host.ts";
 import { shardIn } from "../rpc/tags.ts";
+import { hasPass } from "./restore-gate.ts";
 
 export class ShardKeys {
   readonly #storage: Storage;
@@ -27,11 +27,13 @@ export class ShardKeys {
   }
 
   /** Returns why the leader refuses the request, or null. */
-  refusal(peer: PeerHost, { op, key, value }: ClientRequest): string | null {
+  refusal(peer: PeerHost, request: ClientRequest): string | null {
+    const { op, key, value } = request;
     const mayCreate = op === "put" || op === "create" || op === "modify" || op === "guarded" || op === "lock";
     if (!mayCreate && op !== "commit") return null;
     const shards = this.#shards.get(peer) ?? this.#lookUp(peer);
-    if (shards.length === 0 || !peer.gate.serving) return null;
+    // A restore writes its marks and the receipts of counters into each shard.
+    if (shards.length === 0 || !peer.gate.serving || hasPass(request)) return null;
     if (mayCreate) return this.#check(peer, shards, key);
     for (const write of decodeCommit(value)?.writes ?? []) {
       const refusal = write.value === null ? null : this.#check(peer, shards, write.key);
@@ -42,8 +44,7 @@ export class ShardKeys {
 
   #check({ id, ensemble }: PeerHost, shards: readonly EnsembleName[], key: string): string | null {
     const owner = shardIn(shards, isLockKey(key) ? nameOfLock(key) : userKeyOf(key));
-    if (owner === ensemble) return null;
-    if (isWrittenToEachShard(key) || this.#has(id, key)) return null;
+    if (owner === ensemble || this.#has(id, key)) return null;
     return `${describeKey(key)} belongs to the shard ${owner}: nothing was written. Use the keyspace instead of ${ensemble}`;
   }
 
@@ -66,10 +67,4 @@ export class ShardKeys {
     this.#shards.set(peer, shards);
     return shards;
   }
-}
-
-/** A restore writes its two marks and the receipts of counters into each shard. */
-function isWrittenToEachShard(key: string): boolean {
-  if (!isLockKey(key)) return key.startsWith(olderUnfinishedKey);
-  return kindOfLock(key) === null || nameOfLock(key) === filledMark;
 }

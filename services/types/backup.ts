@@ -87,18 +87,12 @@ export interface RestoreOptions extends BackupCallOptions {
    * out. Default: they are left out, but data that was protected is refused with CONFIG if this cluster has no rules.
    */
   readonly access?: boolean | undefined;
-  /** False leaves out the file's entries of the ring. Default: true. */
+  /** False leaves out the file's entries of the ring. Default: true, and a ring with data is ENSEMBLE_EXISTS. */
   readonly ring?: boolean | undefined;
-  /** Leaves out the file's ensembles. Default: false. */
+  /** Restores only the ring, even into one with data, where deleted keys can return. Default: false. */
   readonly ringOnly?: boolean | undefined;
   /** Restores only these ensembles, keyspaces or shards of the file, and not its ring. Default: everything. */
   readonly only?: readonly string[] | undefined;
-  /**
-   * With `only`: fills ensembles or shards that `quorate cluster recover --empty` has emptied since the backup, although
-   * clients use them. An entry of a client stays, a deleted key returns, and a counter gets the sum. Other targets
-   * fail with ENSEMBLE_EXISTS.
-   */
-  readonly merge?: boolean | undefined;
   /** All fencing tokens of the restored ensembles are higher than this one. Default: all that file and cluster know. */
   readonly tokensAbove?: bigint | undefined;
 }

@@ -132,10 +132,8 @@ class Operator implements Workload {
   async #restoreFile(file: string, options: RestorePlan): Promise<void> {
     const { waits, client } = this.#roster;
     const checked = await read(file);
-    // A merge runs beside the clients, so there is nothing to check if it dies.
-    const killedIn = options.merge === true ? undefined : await killRestore(this.#stage, waits, checked, options);
-    let attempts = killedIn === undefined ? 0 : 1;
-    const repeated = (): Promise<unknown> => restore(client(), checked, { ...options, continue: (attempts += 1) > 1 });
+    const killedIn = await killRestore(this.#stage, waits, checked, options);
+    const repeated = (): Promise<unknown> => restore(client(), checked, { ...options, continue: true });
     // A restore that has died after the removal of its last mark leaves nothing to continue.
     await waits.ask(client(), "the restore", repeated, killedIn === "finishing" ? "ENSEMBLE_EXISTS" : "");
   }
@@ -161,7 +159,7 @@ class Operator implements Workload {
     await this.#endLoss(false, lost);
   }
 
-  /** All members of a shard are lost. The operator runs `recover --all --empty`, and then `restore --only --merge`. */
+  /** All members of a shard are lost. The operator runs `recover --all --empty`, and then `restore --only`. */
   async #loseShard(random: SeededRandom): Promise<boolean> {
     const stage = this.#stage;
     const roster = this.#roster;
@@ -181,7 +179,7 @@ class Operator implements Workload {
     await waits.until("the other faults end", () => stage.areNodesLeftAlone);
     await waits.pass(2000);
     const { lost, emptied } = await this.#recoverAll(victims, saved.versions);
-    if (emptied.length > 0) await this.#restoreFile(saved.file, { only: emptied, merge: true });
+    if (emptied.length > 0) await this.#restoreFile(saved.file, { only: emptied });
     await this.#endLoss(true, lost);
     return true;
   }

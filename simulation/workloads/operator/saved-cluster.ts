@@ -31,7 +31,7 @@ export async function read(file: string): Promise<CheckedBackup> {
     await checked.close();
   }
   // The real hash covers the real date, and becomes part of a key.
-  return { ...checked, sha256: "0".repeat(64), lines: () => each(lines) };
+  return { ...checked, sha256: "f".repeat(64), lines: () => each(lines) };
 }
 
 export function restore(client: SimulatedClient, file: CheckedBackup, plan: RestorePlan): Promise<unknown> {

@@ -241,15 +241,6 @@ it("a cluster that has not formed gives no empty backup", async () => {
   expect(ended).toMatchObject({ code: 1, err: expect.stringContaining("NOT_ENABLED") });
 });
 
-it("a restore that 0.1.0 has left unfinished goes on", async () => {
-  const file = join(directory, "orders.backup");
-  const { sha256 } = JSON.parse(readFileSync(file, "utf8").trim().split("\n").at(-1) ?? "") as { sha256: string };
-  await client.admin.createEnsemble("older", { members: ["n1"] });
-  await putSurely(client.ensemble("older"), "quorate restore is not finished", sha256);
-  expect((await quorate("restore", file, "--as", "orders=older", "--continue")).code).toBe(0);
-  expect(await client.ensemble("older").list({ prefix: "quorate" }).toArray()).toEqual([]);
-});
-
 it("a restore that fails in the middle says so, and so does a backup of its ensemble", async () => {
   const file = join(directory, "half.backup");
   async function* lines() {

@@ -2,13 +2,11 @@
 import { expect, it } from "vitest";
 import { initialFact } from "#protocol/consensus/fact";
 import {
-  emptiedAtIn,
   firstEpochIn,
   isRecoveredBetween,
   isRecoveredSince,
   maxFirstEpoch,
   recoveredRecord,
-  withEmptiedAt,
 } from "#protocol/consensus/recovery";
 
 it.each([
@@ -45,7 +43,6 @@ it("takes only a first epoch that leaves room in a fencing token", () => {
   ]);
 });
 
-it("keeps the first epoch when it notes a recovery without data", () => {
-  const options = withEmptiedAt('{"firstEpoch":5}', 9);
-  expect([firstEpochIn(options), emptiedAtIn(options), emptiedAtIn("")]).toEqual([5, 9, 0]);
+it("reads the first epoch of an ensemble that 0.10.0 has emptied", () => {
+  expect(firstEpochIn('{"firstEpoch":5,"emptiedAt":9}')).toBe(5);
 });

@@ -24,12 +24,20 @@ export async function clientOf(cluster: TestCluster): Promise<QuorateClient> {
   onTestFinished(() => client.close());
   const [open, stores] = [client.ensemble.bind(client), new Map<string, EnsembleClient>()];
   vi.spyOn(client, "ensemble").mockImplementation((name) => {
-    const store = stores.get(name) ?? internalsOf(open(name)).pastMark();
+    const store = stores.get(name) ?? withPlainPuts(open(name));
     internalsOf(store).pastMark = () => store;
     stores.set(name, store);
     return store as never;
   });
   return client;
+}
+
+/** A leader refuses a restore's put while it has no mark, so a test fills an open ensemble as a client would. */
+function withPlainPuts(plain: EnsembleClient): EnsembleClient {
+  const store = internalsOf(plain).pastMark();
+  const { put } = store;
+  store.put = (...args) => put(...args).catch(() => plain.put(...args));
+  return store;
 }
 
 export async function contentsOf(store: EnsembleClient): Promise<Record<string, unknown>> {

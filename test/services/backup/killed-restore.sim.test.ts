@@ -11,6 +11,8 @@ import "#services/backup/client-calls";
 import { closingKey } from "#services/backup/restore-mark";
 import type { Store } from "#services/client/stores";
 import { loadLocks } from "#services/features/locks/client/calls";
+import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
+import { shardIn } from "#services/rpc/tags";
 import type { BackupOptions, QuorateClient, RestoreOptions } from "#services/types/public-types";
 import { codeOf } from "#test/support/test-cluster";
 import { inRealAndVirtualTime, PlacedCluster } from "../cluster/placement/placed-cluster.ts";
@@ -125,7 +127,9 @@ it("a restore that is killed between the removals of its marks writes nothing ag
   await site.result(site.app.admin.ensureEnsemble("e", { members: ["n1"] }));
   await site.result(site.app.admin.ensureEnsemble("k", { members: ["n2"] }));
   let deletions = 0;
-  const isLast = (message: object) => "op" in message && message.op === "delete" && (deletions += 1) > 1;
+  const isRemoval = (message: object) =>
+    "op" in message && message.op === "delete" && "key" in message && message.key === closingKey(plain.sha256);
+  const isLast = (message: object) => isRemoval(message) && (deletions += 1) > 1;
   expect(await site.killRestore(plain.text, {}, isLast)).toBe(true);
   const stores = [site.app.ensemble("e"), site.app.ensemble("k")];
   const deletionsOf = (store: Store) => Promise.all(keys.map((key) => codeOf(store.delete(key, brief))));
@@ -135,6 +139,18 @@ it("a restore that is killed between the removals of its marks writes nothing ag
   expect([...(await site.valuesIn(stores[0])), ...(await site.valuesIn(stores[1]))]).toEqual(
     codes.map((code) => (code === "ok" ? undefined : "saved")),
   );
+});
+
+it("a restore is not continued in a shard that clients have used meanwhile", async () => {
+  const site = await Site.withTargets();
+  await site.halfRestore();
+  await site.result(site.app.ensemble("k__shard0of2").delete(closingKey(plain.sha256)));
+  const store = site.app.keyspace("k");
+  await site.result(Promise.all(keys.map((key) => codeOf(store.put(key, "theirs", brief)))));
+  await site.result(store.delete(keys.find((key) => shardIn([true, false], key)) ?? ""));
+  const before = await site.valuesIn(store);
+  expect(await codeOf(site.restore(plain.text, { continue: true }))).toBe("ENSEMBLE_EXISTS");
+  expect(await site.valuesIn(store)).toEqual(before);
 });
 
 describe("a half-restored store", () => {
@@ -187,7 +203,7 @@ describe("a half-restored store", () => {
     await site.halfRestore();
     const store = site.app.ensemble("e");
     const message = await site.result(store.get("k0", brief).catch((error: Error) => error.message));
-    await site.result(store.delete(/deleting the key "(.*?)"/.exec(message as string)?.[1] ?? ""));
+    await site.result(store.delete(/kv delete e "(.*?)"/.exec(message as string)?.[1] ?? ""));
     expect(await site.valuesIn(store)).toEqual(all("saved"));
   });
 
@@ -253,7 +269,7 @@ describe("protected data", () => {
   });
 
   it("is refused before any change if its rules would keep the restore out of the ring", async () => {
-    const site = await new Site().begin(0);
+    const site = await new Site(undefined, { vnodes: () => new MemoryVnodeStore() }).begin(0);
     const ofRing = { ring: ["b", "k"], value: "AQ==", stamp: { ms: 1, count: 0, writer: "c" }, n: 3 };
     const { text } = backupText([...lines, ofRing], { access: { ops: rules.app } });
     expect(await codeOf(site.restore(text, { access: true }))).toBe("FORBIDDEN");

@@ -50,7 +50,7 @@ it.each([
   [{ end: "N_VAL_VIOLATION", message: "n" }, "N_VAL_VIOLATION", /n$/],
   [{ end: "UNAVAILABLE", message: "full", noSpace: true }, "NO_SPACE", /full$/],
   [{ end: "unmet", replies: replies("io", "busy") }, "UNKNOWN_OUTCOME", /failed: io, busy\. Some replicas may have it/],
-  [null, "UNKNOWN_OUTCOME", /too few vnodes have replied\. .*can be repeated$/],
+  [null, "UNKNOWN_OUTCOME", /too few vnodes have replied\. .*repeat it with <continue>$/],
   [new QuorateError("CLOSED", "closed"), "CLOSED", /^closed$/],
 ])("the result %j fails with %s", async (result, code, message) => {
   await expect(restore(result).isWritten).rejects.toMatchObject({ code, message: expect.stringMatching(message) });

@@ -26,7 +26,7 @@ beforeEach(async () => {
   client = await clientOf(cluster());
   store = client.ensemble("a");
   // The tests script the epochs of "a", so its real ones must not count.
-  vi.spyOn(internalsOf(client.admin), "historyOf").mockResolvedValue({ epoch: 0, emptiedAt: 0 });
+  vi.spyOn(internalsOf(client.admin), "lastEpochOf").mockResolvedValue(0);
   await store.clear({ prefix: "" });
 });
 
@@ -45,7 +45,7 @@ function targetsOf(more: Partial<TargetsOptions> = {}): RestoreTargets {
 function watched(...epochs: number[]): Steps {
   const [steps, calls] = [new Steps(), internalsOf(store)];
   const readOccupancy = calls.readOccupancy.bind(calls);
-  const read = async (ignored: string) => ({
+  const read = async (ignored: readonly string[]) => ({
     ...(await readOccupancy(ignored)),
     epoch: (epochs.length > 1 ? epochs.shift() : epochs[0]) ?? 1001,
   });
@@ -72,10 +72,10 @@ it.each([
 
 describe("an existing ensemble", () => {
   it.each([
-    [[1001], ["read", "mark", "read"]],
+    [[1001], ["read", "mark", "read", "unmark"]],
     [
       [1000, 1001],
-      ["read", "raise", "read", "mark", "read"],
+      ["read", "raise", "read", "mark", "read", "unmark"],
     ],
   ])("with the epochs %j takes the steps %j", async (epochs, expected) => {
     const [steps, create] = [watched(...epochs), vi.spyOn(client.admin, "createEnsemble")];
@@ -92,7 +92,7 @@ describe("an existing ensemble", () => {
 
   it.each([
     [false, /^the ensemble a exists, and holds the key "k": no data was written\. A restore needs/],
-    [true, /no data was written\. It has no unfinished restore of this file to continue\. A restore needs/],
+    [true, /no data was written\. No restore of this file has kept a closed\. A restore needs/],
   ])("with an entry is refused, also with continue (%s)", async (mayContinue, message) => {
     await store.put("k", 1);
     await expect(targetsOf({ mayContinue }).check(saved("a"))).rejects.toMatchObject({
@@ -111,29 +111,25 @@ describe("an existing ensemble", () => {
 });
 
 describe("an interrupted restore", () => {
-  it.each([
-    [
-      "this release",
-      { [mark]: sha256, [olderUnfinishedKey]: "a user's" },
-      { [olderUnfinishedKey]: "a user's" },
-      ["mark"],
-    ],
-    ["release 0.9.0", { [unfinishedKey(sha256)]: sha256 }, {}, ["mark", "unmark"]],
-    ["release 0.1.0", { [olderUnfinishedKey]: sha256 }, {}, ["mark", "unmark"]],
-  ])("of %s goes on only with continue", async (_, before, kept, expected) => {
-    for (const [key, value] of Object.entries({ ...before, k: 1 })) await store.put(key, value);
+  it("goes on only with continue", async () => {
+    const before = { [mark]: sha256, k: 1 };
+    for (const [key, value] of Object.entries(before)) await store.put(key, value);
     await expect(targetsOf().check(saved("a"))).rejects.toThrow(
       "a has an unfinished restore of this file: nothing was written",
     );
-    const [targets, steps] = [targetsOf({ mayContinue: true }), watched()];
+    const targets = targetsOf({ mayContinue: true });
     await targets.check(saved("a"));
     expect([[...targets.continued], [...targets.unfinished]]).toEqual([["a"], ["a"]]);
     await targets.begin(saved("a"));
-    expect([[...steps.done], await contentsOf(store)]).toEqual([expected, { [mark]: sha256, k: 1, ...kept }]);
+    expect(await contentsOf(store)).toEqual(before);
   });
 
-  it("of another file is not continued", async () => {
-    await store.put(olderUnfinishedKey, "cd".repeat(32));
+  it.each([
+    ["of another file", closingKey("cd".repeat(32)), "cd".repeat(32)],
+    ["that has left the ensemble open, as a merge of 0.10.0 does,", unfinishedKey(sha256), sha256],
+    ["of release 0.1.0", olderUnfinishedKey, sha256],
+  ])("%s is not continued", async (_, key, value) => {
+    await store.put(key, value);
     await expect(targetsOf({ mayContinue: true }).check(saved("a"))).rejects.toMatchObject({ code: "ENSEMBLE_EXISTS" });
   });
 });
@@ -155,13 +151,16 @@ describe("the creation of an ensemble", () => {
   ])("with the saved epoch %d and the members %j asks for %j", async (epoch, members, config) => {
     const { steps, configs } = creating();
     await targetsOf({ members }).begin(saved("a", false, epoch));
-    expect([configs, steps.done]).toEqual([[{ ...config, reuseName: true }], ["create", "read", "mark", "read"]]);
+    expect([configs, steps.done]).toEqual([
+      [{ ...config, reuseName: true }],
+      ["create", "read", "mark", "read", "unmark"],
+    ]);
   });
 
   it("goes on if an application was first", async () => {
     const { steps } = creating(new QuorateError("ENSEMBLE_EXISTS", "it exists"));
     await targetsOf().begin(saved("a", false));
-    expect(steps.done).toEqual(["create", "read", "mark", "read"]);
+    expect(steps.done).toEqual(["create", "read", "mark", "read", "unmark"]);
   });
 
   it.each([new QuorateError("FORBIDDEN", "no right"), new Error("it exists")])("fails after %s", async (error) => {

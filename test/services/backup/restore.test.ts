@@ -3,11 +3,10 @@
 import files from "node:fs/promises";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { QuorateError } from "#common/errors";
-import { internalsOf } from "#services/cluster/client-internals";
 import type { DataLine } from "#services/backup/file-format";
 import { restore, type RestorePlan } from "#services/backup/restore";
 import { restoreDataLine } from "#services/backup/restore-data";
-import { closingKey, unfinishedKey } from "#services/backup/restore-mark";
+import { closingKey, noHash, unfinishedKey, waitingKey } from "#services/backup/restore-mark";
 import type { EnsembleClient, QuorateClient } from "#services/types/public-types";
 import { patience } from "#test/support/test-cluster";
 import { clientOf, contentsOf, useOneNode } from "./clients.ts";
@@ -108,12 +107,27 @@ describe("the ring", () => {
       ringEntries: 2,
       ringEntriesOutdated: 0,
     });
-    expect(await run([ringLine("r1", 4)]).report).toEqual({ ...nothing, ringEntries: 0, ringEntriesOutdated: 1 });
-    expect(await run([ringLine("r1", 4), ringLine("r2", 6)]).report).toMatchObject({
+    expect(await run([ringLine("r1", 4)], { continue: true }).report).toEqual({
+      ...nothing,
+      ringEntries: 0,
+      ringEntriesOutdated: 1,
+    });
+    expect(await run([ringLine("r1", 4), ringLine("r2", 6)], { ringOnly: true }).report).toMatchObject({
       ringEntries: 1,
       ringEntriesOutdated: 1,
     });
     expect([await read("r1"), await read("r2")]).toEqual([5, 6]);
+  });
+
+  it.each<RestorePlan>([{}, { as: { a: "b" } }, { ring: true }])("is refused with %j if it has data", async (plan) => {
+    await client.ring("other").put("k", 1);
+    await expect(run([head("a"), entry("k", 1), ringLine("deleted")], plan).report).rejects.toMatchObject({
+      code: "ENSEMBLE_EXISTS",
+      message: expect.stringMatching(/^the ring has data.*<noRing>.*<ringOnly>$/),
+    });
+    expect({ ring: await read("deleted"), a: await contentsOf(a), b: await contentsOf(b) }).toEqual({ a: {}, b: {} });
+    // A file without entries of the ring cannot bring any back.
+    expect(await run([head("a"), entry("k", 1)], plan).report).toMatchObject({ entries: 1 });
   });
 
   it("can be left out, or restored alone", async () => {
@@ -155,22 +169,26 @@ it.each([
   expect([(await again.report).entries, again.job.warnings, await contentsOf(a)]).toEqual([1, [], { k: 1 }]);
 });
 
-it("names what clients have written past the mark, keeps it, and restores the rest", async () => {
+it("names what was written before the mark, keeps it, and restores the rest", async () => {
   await client.admin.ensureEnsemble("busy", { members: ["n1"] });
   const busy = client.ensemble("busy");
-  const { report, job, sha256 } = run([head("busy"), entry("k", 1), { counter: "c", count: 4 }, entry("rest", 2)]);
-  const [create, { restoreCount }] = [busy.create.bind(busy), internalsOf(busy)];
-  busy.create = async (key, ...rest) => (key === "k" && (await busy.put(key, "theirs")), create(key, ...rest));
-  internalsOf(busy).restoreCount = async (line, call) => {
-    await busy.delete(closingKey(sha256));
-    await busy.counter("c").add(1);
-    return restoreCount(line, call);
-  };
-  const error = (await report.catch((cause: unknown) => cause)) as QuorateError;
-  expect([error.code, job.warnings]).toEqual(["PRECONDITION_FAILED", []]);
+  const lines = [head("busy"), entry("k", 1), { counter: "c", count: 4 }, entry("rest", 2)];
+  const { sha256 } = backupText(lines, {});
+  await Promise.all([busy.put("k", "theirs"), busy.counter("c").add(1)]);
+  await busy.put(closingKey(sha256), sha256);
+  const error = (await run(lines, { continue: true }).report.catch((cause: unknown) => cause)) as QuorateError;
+  expect(error.code).toBe("PRECONDITION_FAILED");
   for (const part of ['the key "k" of busy', 'the counter "c" of busy', "Everything else is restored"])
     expect(error.message).toContain(part);
-  expect([await contentsOf(busy), await busy.counter("c").get()]).toEqual([{ k: "theirs", rest: 2 }, 5]);
+  expect([await contentsOf(busy), await busy.counter("c").get()]).toEqual([{ k: "theirs", rest: 2 }, 1]);
+});
+
+it("writes nothing more once an operator has opened the ensemble", async () => {
+  const { report, sha256 } = run([head("a"), entry("k", 1)]);
+  const { create } = a;
+  a.create = async (...args) => (await a.delete(closingKey(sha256)), create(...args));
+  await expect(report).rejects.toThrow("a is open to clients");
+  expect(await contentsOf(a)).toEqual({});
 });
 
 describe("the writes in flight", () => {
@@ -195,13 +213,16 @@ describe("the writes in flight", () => {
 });
 
 describe("one line", () => {
-  const write = (line: DataLine, isContinued = false) =>
+  const write = (line: DataLine) =>
     restoreDataLine(
-      { name: "counts", stores: [client.ensemble("counts")], receivers: [] },
+      { name: "counts", stores: [client.ensemble("counts")], receivers: [], isFilling: () => true },
       line,
-      isContinued,
       recordingJob(),
     );
+  beforeEach(async () => {
+    await client.ensemble("counts").put(waitingKey, noHash);
+    return () => client.ensemble("counts").delete(waitingKey);
+  });
 
   it("can be written twice, and is written again if a client deletes its key", async () => {
     const store = client.ensemble("counts");
@@ -212,20 +233,19 @@ describe("one line", () => {
       true,
       false,
     ]);
-    expect(await contentsOf(store)).toEqual({ k: [1] });
+    expect((await store.get("k"))?.value).toEqual([1]);
   });
 
-  it.each([
-    ["new", 0, false, true, 4],
-    ["equal", 4, false, false, 8],
-    ["continued, and equal", 4, true, true, 4],
-    ["continued, and missing", 0, true, true, 4],
-  ])("adds to a counter once: %s", async (name, before, isContinued, isExact, after) => {
-    const counter = client.ensemble("counts").counter(name);
-    if (before > 0) await counter.add(before);
-    const line = { counter: name, count: 4 };
-    expect([await write(line, isContinued), await write(line, isContinued)]).toEqual([isExact, isExact]);
-    expect([await write({ counter: name, count: 0 }), await counter.get()]).toEqual([true, after]);
+  it("creates a counter once, however late it is repeated, and never adds to one", async () => {
+    const line = { counter: "c", count: 4 };
+    expect(await write(line)).toBe(true);
+    await cluster().advance(48 * 3_600_000);
+    expect({ again: await write(line), other: await write({ ...line, count: 3 }) }).toEqual({
+      again: true,
+      other: false,
+    });
+    await client.ensemble("counts").delete(waitingKey);
+    expect(await client.ensemble("counts").counter("c").get()).toBe(4);
   });
 
   it("fails with an error that names its key once", async () => {

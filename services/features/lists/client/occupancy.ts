@@ -21,11 +21,11 @@ const data: Range = { prefix: "", start: countersStart, end: "" };
 /** Of the keys that can have holders, those of elections sort first. */
 export const lockRange: Range = { prefix: "", start: lockKey("election", ""), end: afterInternalKeys };
 
-/** @param ignored a stored key that does not count. */
+/** @param ignored the stored keys that do not count. */
 export async function readOccupancy(
   requests: RequestSender,
   ensemble: EnsembleName,
-  ignored: string,
+  ignored: readonly string[],
   call: CallOptions,
 ): Promise<Occupancy> {
   async function* keysIn(range: Range, kind: Pick<PageOptions, "limit" | "locks">): AsyncGenerator<string> {
@@ -44,8 +44,9 @@ export async function readOccupancy(
     });
   };
   // The epoch is read first, so that everything that an earlier epoch has granted is found below.
-  const { epoch } = await holdersOf(lockKey("lock", ignored));
-  for await (const key of keysIn(data, { limit: 2 })) if (key !== ignored) return { key, epoch };
+  const { epoch } = await holdersOf(lockKey("lock", "any"));
+  for await (const key of keysIn(data, { limit: ignored.length + 1 }))
+    if (!ignored.includes(key)) return { key, epoch };
   // The record of a lock can outlast its holders' sessions.
   for await (const key of keysIn(lockRange, { limit: maxListed, locks: true }))
     if ((await holdersOf(key)).isHeld) return { key, epoch };
