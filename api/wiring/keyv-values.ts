@@ -1,35 +1,20 @@
 /** The values that Keyv stores: how they differ from an application's own, and when they expire. */
 import type { Entry } from "#services/types/public-types";
 
-/** The only field of the object around a value that does not show by itself that Keyv has written it. */
+/** The only field of the object around a value. Keyv's own `{ value, expires }` could as well be an application's. */
 const markField = "quorate/keyv";
 
-/** Returns the stored form of a value outside a namespace, which `isOfKeyv` recognises. */
+/** Returns the stored form of a value that no namespace of Keyv 5 identifies. */
 export function marked(value: unknown): unknown {
-  return isKeyvJson(value) ? value : { [markField]: value };
+  return { [markField]: value };
 }
 
 export function unmarked(stored: unknown): unknown {
   return isMarked(stored) ? stored[markField] : stored;
 }
 
-export function isOfKeyv(stored: unknown): boolean {
-  return isMarked(stored) || isKeyvJson(stored);
-}
-
-function isMarked(stored: unknown): stored is { readonly [markField]: unknown } {
+export function isMarked(stored: unknown): stored is { readonly [markField]: unknown } {
   return typeof stored === "object" && stored !== null && markField in stored;
-}
-
-/** Whether a value is the JSON of `{ value, expires }`, as Keyv's default serializer writes it. */
-function isKeyvJson(value: unknown): boolean {
-  if (typeof value !== "string" || !value.startsWith('{"value":')) return false;
-  try {
-    const { expires = 0, ...others } = JSON.parse(value) as Record<string, unknown>;
-    return (typeof expires === "number" || expires === null) && Object.keys(others).length === 1;
-  } catch {
-    return false;
-  }
 }
 
 /** Whether Keyv's deadline has not passed. An entry can outlive it, because the time to live is only a minimum, and Keyv 5 leaves `has` to its store. */

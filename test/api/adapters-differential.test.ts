@@ -49,6 +49,7 @@ const { default: AnyKeyv } = createRequire(join(keyvDirectory, "x.js"))("keyv") 
 
 const key = fc.constantFrom(...awkwardKeys);
 const keys = fc.array(key, { maxLength: 4 });
+const separator = fc.constantFrom("::", ":", "/", "\u001f");
 const ttl = fc.constantFrom(undefined, 0, 3_600_000, 3_600_000.5, 1e18, Infinity, NaN);
 const keyvCall = fc.oneof(
   { weight: 6, arbitrary: fc.tuple(fc.constant("set"), key, awkwardValue, ttl) },
@@ -82,17 +83,23 @@ async function callKeyv(keyv: Keyv, [method, ...args]: readonly [string, ...unkn
 
 test.each([true, false])("Keyv with two namespaces in one ensemble, and useKeyPrefix: %s", async (useKeyPrefix) => {
   const ensemble = await storeOf(cluster(), "cache");
-  const property = fc.asyncProperty(sequenceOf(fc.tuple(fc.nat(1), keyvCall)), async (calls) => {
-    await ensemble.clear({ prefix: "" });
-    const caches = ["page", "pages"].map((namespace) => ({
-      ours: new AnyKeyv({ store: new KeyvQuorate(ensemble), namespace, useKeyPrefix, throwOnErrors: true }),
-      theirs: new AnyKeyv({ namespace, useKeyPrefix, throwOnErrors: true }),
-    }));
-    for (const [at, call] of calls) {
-      const { ours, theirs } = caches[at] as (typeof caches)[number];
-      expect([call[0], await callKeyv(ours, call)]).toEqual([call[0], await callKeyv(theirs, call)]);
-    }
-  });
+  const property = fc.asyncProperty(
+    sequenceOf(fc.tuple(fc.nat(1), keyvCall)),
+    separator,
+    async (calls, namespaceSeparator) => {
+      await ensemble.clear({ prefix: "" });
+      const caches = ["page", "pages"].map((namespace) => ({
+        ours: new AnyKeyv({ store: new KeyvQuorate(ensemble), namespace, useKeyPrefix, throwOnErrors: true }),
+        theirs: new AnyKeyv({ namespace, useKeyPrefix, throwOnErrors: true }),
+      }));
+      // Only the wrapper of Keyv 6 has a separator.
+      for (const { ours } of caches) Object.assign(ours.store, { namespaceSeparator });
+      for (const [at, call] of calls) {
+        const { ours, theirs } = caches[at] as (typeof caches)[number];
+        expect([call[0], await callKeyv(ours, call)]).toEqual([call[0], await callKeyv(theirs, call)]);
+      }
+    },
+  );
   await fc.assert(property, runs);
 });
 

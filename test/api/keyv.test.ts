@@ -96,22 +96,48 @@ vitest.describe("instances of Keyv with two namespaces on one store", () => {
   });
 });
 
-vitest.test(
-  "without key prefixes, an entry of version 0.1.0 is found, and does not return after it was replaced",
-  async () => {
-    await store.put("bare", JSON.stringify({ value: "old" }));
-    const keyv = new Keyv({ store: made(), useKeyPrefix: false });
-    vitest.expect(await keyv.get("bare")).toBe("old");
-    await keyv.set("bare", "new");
-    await keyv.clear();
-    vitest.expect(await keyv.get("bare")).toBeUndefined();
-  },
-);
+/** Values of an application that resemble those of Keyv. */
+const lookalikes = ["{}", '{"value":true}', '{"value":1,"expires":null}', '{"value":', '{"expires":1}', { value: 1 }];
 
-vitest.test("without a namespace, clear and iterator reach all that Keyv has written, and nothing else", async () => {
+vitest.test("without key prefixes, a cache neither reads nor deletes the application's key of that name", async () => {
+  const cache = new Keyv({ store: made(), useKeyPrefix: false });
+  for (const value of lookalikes) {
+    await store.put("bare", value);
+    vitest.expect(await cache.has("bare")).toBe(false);
+    await cache.set("bare", "cached");
+    await cache.delete("bare");
+    vitest.expect((await store.get("bare"))?.value).toEqual(value);
+  }
+});
+
+vitest.test("without a namespace, an unmarked value of release 0.10.0 is read, replaced and deleted", async () => {
+  const cache = new Keyv({ store: made(), namespace: undefined });
+  for (const key of ["replaced", "deleted"]) await store.put(key, '{"value":"old"}');
+  vitest.expect(await cache.get(["replaced", "deleted"])).toEqual(["old", "old"]);
+  await cache.set("replaced", "new");
+  // Release 0.10.0 reads this form too.
+  vitest.expect((await store.get("replaced"))?.value).toEqual({ "quorate/keyv": '{"value":"new"}' });
+  vitest.expect(await cache.delete("deleted")).toBe(true);
+});
+
+// Keyv 6 needs Node.js 22, so this test makes its calls. adapters-differential.test.ts can run the real one.
+vitest.test("under Keyv 6, iterator yields all keys of a namespace, whatever the separator is", async () => {
+  const adapter = made();
+  Reflect.get(adapter, "capabilities");
+  const law = fc.asyncProperty(fc.string({ maxLength: 2 }), fc.string(), async (separator, name) => {
+    const key = `wrapped${separator}${name}`;
+    await adapter.set(key, '{"value":1}');
+    const listed: unknown[] = [];
+    for await (const entry of adapter.iterator("wrapped")) listed.push(entry);
+    await adapter.delete(key);
+    vitest.expect(listed).toEqual([[key, '{"value":1}']]);
+  });
+  await fc.assert(law, { numRuns: 30 });
+});
+
+vitest.test("without a namespace, clear and iterator reach what the cache has written, and nothing else", async () => {
   await store.clear({ prefix: "" });
   await durable(createMachine({ id: "order", after: { 60_000: {} } }), { store }).start("o1");
-  const lookalikes = ["{}", '{"value":1,"unit":"kg"}', '{"value":', '{"expires":1}', { value: 1 }, { expires: 1 }];
   const serializers = [
     {},
     { serialize: undefined, deserialize: undefined },
@@ -131,5 +157,5 @@ vitest.test("without a namespace, clear and iterator reach all that Keyv has wri
     await cache.clear();
     vitest.expect(await store.list().toArray()).toEqual(before);
   });
-  await fc.assert(law, { numRuns: 30 });
+  await fc.assert(law, { numRuns: 30, examples: [[{}, lookalikes, lookalikes]] });
 });
