@@ -19,9 +19,13 @@ export interface Orders {
  *
  * On Linux, `end` finds processes as `ProcessTree` does: fields 2, 4 and 20 behind the name in `stat` are the parent, the
  * session and the start time. It stops each one first, so that none can fork, or orphan a child, before it is killed.
+ *
+ * Linux may cut a name inside a letter, and in a UTF-8 locale `grep` would omit that line as binary. The caller's PATH
+ * may lack `grep` and `sleep`.
  */
 const script = `
 trap '' HUP INT QUIT TERM
+export LC_ALL=C PATH="/usr/bin:/bin:$PATH"
 newline='
 '
 end() {

@@ -1,6 +1,6 @@
 /** `quorate lock` and `quorate elect` hold their lock until the command and all its descendants have ended. Source: docs/guides/LOCKS.md. */
 import { spawn, spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -33,7 +33,7 @@ function run(verb: "lock" | "elect", script: string, { isOnTerminal = false, fla
   const words = [main, verb, cwd, "--nats", cluster.url, "--cluster", cluster.name, ...flags, "--", "sh", "main.sh"];
   const line = `exec ${[process.execPath, ...words].map((word) => `'${word}'`).join(" ")}`;
   const child = isOnTerminal
-    ? spawn("script", ["--quiet", "--return", "--command", line, "/dev/null"], { cwd })
+    ? spawn("script", ["--quiet", "--return", "--command", line, "/dev/null"], { cwd, env: { ...process.env, ...env } })
     : spawn(process.execPath, words, { cwd, detached: true, env: { ...process.env, ...env } });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (data: Buffer) => (output += data.toString()));
@@ -129,6 +129,12 @@ describe.runIf(process.platform === "linux").concurrent("the lock", () => {
   });
 });
 
+function pathWithOnlyShell(): string {
+  const directory = mkdtempSync(join(cluster.directory, "bin-"));
+  symlinkSync("/bin/sh", join(directory, "sh"));
+  return directory;
+}
+
 /** Each starts the job in a way that hides it from one means of finding it. The job survives SIGTERM. */
 const hiddenJobs = [
   "exec sh job.sh slow",
@@ -166,6 +172,33 @@ describe.runIf(process.platform === "linux")("the work has ended before the next
       one.child.kill("SIGKILL");
       expect(hasOverlapped).toBe(false);
     });
+  });
+
+  // Linux cuts a name at 15 bytes, which is inside a letter of the first two.
+  it.runIf(hasScript).concurrent.each(["резервирование", "a日本語の名前です", "a) S 1\n2 (*"])(
+    "if the holder is killed, and a process has the name %j",
+    async (name) => {
+      const start = `ln -s /bin/sh '${name}'; env -i './${name}' job.sh slow; true`;
+      const one = run("lock", withHolder(start), { isOnTerminal: true, env: { LC_ALL: "C.UTF-8" } });
+      await one.written("pid");
+      process.kill(Number(one.read("holder")), "SIGKILL");
+      const hasOverlapped = await overlaps("lock", one);
+      one.endWork();
+      one.child.kill("SIGKILL");
+      expect(hasOverlapped).toBe(false);
+    },
+  );
+
+  it("if the holder is stopped, and its PATH lacks the system's programs", async () => {
+    const one = run("lock", `PATH=/usr/bin:/bin; ${withHolder("env -i setsid sh job.sh slow; true")}`, {
+      env: { PATH: pathWithOnlyShell() },
+    });
+    await one.written("pid");
+    one.child.kill("SIGSTOP");
+    const hasOverlapped = await overlaps("lock", one);
+    one.endWork();
+    one.child.kill("SIGKILL");
+    expect(hasOverlapped).toBe(false);
   });
 
   it.concurrent.each([
