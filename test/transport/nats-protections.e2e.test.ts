@@ -300,6 +300,24 @@ describe("a failed handshake", () => {
   });
 
   it.each([
+    ["the client", "600", { timeout: 300, tls }],
+    ["a client without options of TLS", "600", { timeout: 300 }],
+    ["the server", "0.1", { tls }],
+  ])("that the server awaits names handshakeFirst when %s gives up", async (_, seconds, options) => {
+    const isOld = execFileSync(await serverBin(), ["--version"], { encoding: "utf8" }).includes("v2.9.");
+    // Version 2.9 has no `handshake_first`. A load balancer that terminates TLS is as silent.
+    const balancer = await listen((socket) => socket.setTimeout(Number(seconds) * 1000, () => socket.destroy()));
+    open.push(balancer);
+    const config = serverTls("handshake_first: true").replace("timeout: 600", `timeout: ${seconds}`);
+    const absent = `nats://127.0.0.1:${await freePort()}`;
+    const url = isOld ? balancer.url : await realServer(config);
+    await expect(connectBus(`${absent},${url}`, options)).rejects.toMatchObject(
+      failure("UNAVAILABLE", "handshakeFirst"),
+    );
+    await expect(connectBus(absent, options)).rejects.not.toThrow("handshakeFirst");
+  });
+
+  it.each([
     ["handshakeFirst and a server without TLS", "", first, "handshakeFirst is set"],
     ["handshakeFirst and a server that greets first", serverTls(), first, "handshakeFirst is set"],
     ["no common version", serverTls(), { ...tls, minVersion: "TLSv1", maxVersion: "TLSv1.1" }, "protocol"],
