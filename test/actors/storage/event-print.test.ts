@@ -59,7 +59,9 @@ it("send and a stored event refuse another event, also with the longest names", 
   expect(await post(records, "%25".repeat(256), { cents: 5, type: "PAY" }, call(), options)).toBe(false);
   for (const event of [{ type: "PAY", cents: 50 }, { type: "CANCEL" }]) {
     expect(await codeOf(one.actors.send(id, event, options))).toBe("INVALID_ARGUMENT");
-    await expect(post(records, "%25".repeat(256), event, call(), options)).rejects.toThrow("its own once");
+    await expect(post(records, "%25".repeat(256), event, call(), options)).rejects.toThrow(
+      /first.*was applied.*a repeat must be equal/,
+    );
   }
   expect((await one.actors.send(id, { cents: 5, type: "PAY" }, options)).context).toEqual({ sum: 5 });
 });
