@@ -3,11 +3,12 @@ import { headers, type Msg, type MsgHdrs, type NatsConnection, type PublishOptio
 import { invariant, QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import { localBytes } from "#protocol/msgpack";
+import { overLimitAdvice } from "#protocol/ports";
 import { drawId } from "#services/runtime/draw-id";
 import { counter, gauge } from "#services/runtime/prometheus";
 import { ApiSubjects, discoverySubjects, verbIn } from "#transport/api-subjects";
 import { drainMs, type Link, succeedsWithin } from "#transport/nats/link";
-import type { SubjectSubscription } from "#transport/nats/subscriptions";
+import { heardFrom, type SubjectSubscription } from "#transport/nats/subscriptions";
 import { Discovery, queueGroup, serviceName } from "./discovery.ts";
 import { Dispatcher, type DispatcherPorts } from "./dispatcher.ts";
 import { maxWaitMs, pageBytes } from "./limits.ts";
@@ -75,7 +76,7 @@ export class Service {
     this.#discovery = new Discovery(this.#id, cluster, this.#subjects, ports.clock);
   }
 
-  /** @throws QuorateError FORBIDDEN if the login may not take the requests, UNAVAILABLE if the server is silent. */
+  /** @throws QuorateError FORBIDDEN if the server denies a subscription, UNAVAILABLE if the server is silent. */
   async start(): Promise<void> {
     const link = this.#link;
     link.start({
@@ -96,9 +97,7 @@ export class Service {
           this.#warn("the NATS server reports an error", { message }, "");
       },
     });
-    let isRefused = false;
-    const { requests } = this.#subjects;
-    this.#join(() => (isRefused = true));
+    this.#join();
     this.#subscriptions.push(
       link.subscriptions.add(this.#subjects.ofReceipt(this.#id, "*"), (message) => this.#receipts.receive(message)),
       ...discoverySubjects(serviceName, this.#id).map((subject) =>
@@ -107,18 +106,31 @@ export class Service {
         }),
       ),
     );
-    const isConfirmed = await succeedsWithin(this.#ports.clock, confirmMs, link.connection.flush());
-    if (isConfirmed && !isRefused) return;
+    const isConfirmed = await succeedsWithin(
+      this.#ports.clock,
+      confirmMs,
+      heardFrom(link.connection, this.#ports.clock),
+    );
+    const [denial] = this.#denials();
+    if (isConfirmed && denial === undefined) return;
     await this.stop();
-    throw isRefused
-      ? new QuorateError("FORBIDDEN", `the gateway may not subscribe to ${requests}: give it the login of the nodes`)
-      : new QuorateError("UNAVAILABLE", "the NATS server has not confirmed the gateway's subscription");
+    throw denial === undefined
+      ? new QuorateError("UNAVAILABLE", "the NATS server has not confirmed the gateway's subscription")
+      : new QuorateError("FORBIDDEN", denial);
   }
 
   /** Returns why the gateway is not ready. */
   async problems(): Promise<string[]> {
     if (this.#stopping !== undefined) return ["the gateway stops"];
-    return this.#isConnected ? this.#dispatcher.problems() : ["the gateway has no connection to NATS"];
+    if (!this.#isConnected) return ["the gateway has no connection to NATS"];
+    return [...this.#denials(), ...(await this.#dispatcher.problems())];
+  }
+
+  #denials(): string[] {
+    const texts = this.#link.subscriptions.denied.map(({ subject, isOverLimit }) =>
+      isOverLimit ? `all its subjects: ${overLimitAdvice}` : `${subject}: give it the login of the nodes`,
+    );
+    return [...new Set(texts)].map((text) => `the gateway may not subscribe to ${text}`);
   }
 
   async metrics(): Promise<string> {
@@ -153,14 +165,13 @@ export class Service {
     await this.#link.close();
   }
 
-  #join(onRefusal = (): boolean => true): void {
+  #join(): void {
     if (this.#stopping !== undefined) return;
     invariant(this.#requests === undefined, "a gateway is in the queue group once");
-    const options = { queue: queueGroup, onRefusal };
     this.#requests = this.#link.subscriptions.add(
       this.#subjects.requests,
       (message, arrival) => this.#onRequest(message, arrival),
-      options,
+      { queue: queueGroup },
     );
   }
 

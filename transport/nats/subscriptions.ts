@@ -5,6 +5,15 @@ import type { Clock, TimerHandle } from "#protocol/ports";
 /** A refused subscription is tried again after this time, because the server's permissions may have changed. */
 const resubscribeMs = 2000;
 
+/** The server's error for a subscription beyond `max_subs`. It names none, and the connection stays open. */
+const limitError = /maximum subscriptions exceeded/i;
+
+export interface Denial {
+  readonly subject: string;
+  /** Whether the cause is the server's limit of subscriptions, and not a permission. */
+  readonly isOverLimit: boolean;
+}
+
 export interface SubjectSubscription {
   close(): void;
   /** Resolves when the servers have confirmed the end of the subscription, which a hung server never does. */
@@ -14,7 +23,7 @@ export interface SubjectSubscription {
 export interface SubscribeOptions {
   /** The queue group. The server gives each message to one of its members. */
   readonly queue?: string;
-  /** Called when a server refuses the subscription. Returns whether to try again, which is the default. */
+  /** Called when the permission for the subscription is missing. Returns whether to try again, which is the default. */
   readonly onRefusal?: () => boolean;
 }
 
@@ -27,22 +36,26 @@ interface Entry extends SubscribeOptions {
   readonly active: Map<NatsConnection, Subscription>;
   readonly retries: Set<TimerHandle>;
   /** The connections whose server has denied the subscription, and has not accepted it since. */
-  readonly deniedOn: Set<NatsConnection>;
+  readonly deniedOn: Map<NatsConnection, Denial>;
 }
 
 export class Subscriptions {
   /** Called when a subscription is no longer denied. */
   onPermitted = (): void => undefined;
+  /** Called when the server's limit has cost a subscription, or may have. */
+  onOverLimit = (_denial: Denial): void => undefined;
   readonly #clock: Clock;
   readonly #entries = new Set<Entry>();
   readonly #connections = new Set<NatsConnection>();
+  /** The subscriptions whose denial may still arrive. */
+  readonly #unconfirmed = new WeakSet<Subscription>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   add(subject: string, onMessage: OnMessage, options: SubscribeOptions = {}): SubjectSubscription {
-    const entry: Entry = { ...options, subject, onMessage, active: new Map(), retries: new Set(), deniedOn: new Set() };
+    const entry: Entry = { ...options, subject, onMessage, active: new Map(), retries: new Set(), deniedOn: new Map() };
     this.#entries.add(entry);
     for (const connection of this.#connections) this.#subscribe(entry, connection);
     return { close: () => this.#close(entry), drain: () => this.#drain(entry) };
@@ -52,9 +65,24 @@ export class Subscriptions {
     return [...this.#entries].some((entry) => entry.subject === subject);
   }
 
-  /** The subjects of the subscriptions that a server denies. */
-  get denied(): string[] {
-    return [...this.#entries].flatMap(({ subject, deniedOn }) => (deniedOn.size > 0 ? subject : []));
+  /** The subscriptions that a server denies. */
+  get denied(): Denial[] {
+    return [...this.#entries].flatMap(({ deniedOn }) => [...deniedOn.values()]);
+  }
+
+  /** Takes an error of a server. One about its limit counts against each subscription that it has not confirmed. */
+  hear(error: Error, connection: NatsConnection): void {
+    if (!limitError.test(error.message)) return;
+    for (const entry of this.#entries) {
+      const subscription = entry.active.get(connection);
+      if (subscription === undefined || subscription.isClosed() || !this.#unconfirmed.delete(subscription)) continue;
+      this.onOverLimit(this.#deny(entry, connection, true));
+    }
+  }
+
+  /** Call this when the NATS client has reconnected, and has sent its subscriptions again by itself. */
+  reconfirm(connection: NatsConnection): void {
+    for (const entry of this.#entries) this.#confirm(entry, connection);
   }
 
   attach(connection: NatsConnection): void {
@@ -91,35 +119,48 @@ export class Subscriptions {
   #remove(entry: Entry): void {
     this.#entries.delete(entry);
     for (const timer of entry.retries) this.#clock.clearTimer(timer);
+    for (const connection of entry.deniedOn.keys()) this.#permit(entry, connection);
   }
 
   #subscribe(entry: Entry, connection: NatsConnection): void {
     if (connection.isClosed() || connection.isDraining()) return;
-    const callback = (error: Error | null, message: Msg): void =>
-      error === null ? this.#deliver(entry, message, connection) : this.#retry(entry, connection);
-    const { subject, queue } = entry;
-    const subscription = connection.subscribe(subject, { callback, ...(queue !== undefined && { queue }) });
-    entry.active.set(connection, subscription);
-    // A server confirms no subscription, but its denial arrives before the answer to a later ping.
-    if (entry.deniedOn.has(connection))
-      connection.flush().then(
-        () => subscription.isClosed() || this.#permit(entry, connection),
-        () => undefined,
-      );
+    const callback = (error: Error | null, message: Msg): void => {
+      if (error === null) this.#deliver(entry, message, connection);
+      else if (this.#entries.has(entry) && entry.onRefusal?.() !== false) this.#deny(entry, connection, false);
+    };
+    const { subject, queue, active } = entry;
+    // After an error about the limit, the server may hold the earlier subscription all the same.
+    if (active.get(connection)?.isClosed() === false) active.get(connection)?.unsubscribe();
+    active.set(connection, connection.subscribe(subject, { callback, ...(queue !== undefined && { queue }) }));
+    this.#confirm(entry, connection);
+  }
+
+  /** A server confirms no subscription, but its denial arrives before the answer to a later ping. */
+  #confirm(entry: Entry, connection: NatsConnection): void {
+    const subscription = entry.active.get(connection);
+    if (subscription === undefined) return;
+    this.#unconfirmed.add(subscription);
+    const settle = (): void => {
+      if (this.#unconfirmed.delete(subscription) && !subscription.isClosed()) this.#permit(entry, connection);
+    };
+    void heardFrom(connection, this.#clock).then(settle, () => undefined);
   }
 
   #permit({ deniedOn }: Entry, connection: NatsConnection): void {
     if (deniedOn.delete(connection)) this.onPermitted();
   }
 
-  #retry(entry: Entry, connection: NatsConnection): void {
-    if (!this.#entries.has(entry) || entry.onRefusal?.() === false) return;
-    entry.deniedOn.add(connection);
+  #deny(entry: Entry, connection: NatsConnection, isOverLimit: boolean): Denial {
+    const denial = { subject: entry.subject, isOverLimit };
+    const subscription = entry.active.get(connection);
+    entry.deniedOn.set(connection, denial);
     const timer = this.#clock.setTimer(() => {
       entry.retries.delete(timer);
-      this.#subscribe(entry, connection);
+      if (entry.deniedOn.has(connection) && entry.active.get(connection) === subscription)
+        this.#subscribe(entry, connection);
     }, resubscribeMs);
     entry.retries.add(timer);
+    return denial;
   }
 
   /** An error thrown into the NATS client would silently end its reading, so it is rethrown in a later turn. */
@@ -132,4 +173,13 @@ export class Subscriptions {
       });
     }
   }
+}
+
+/**
+ * Resolves when the server has answered a ping, and its earlier errors have reached the listeners. Those pass through
+ * the NATS client's status iterator, which the answer can overtake within a turn.
+ */
+export async function heardFrom(connection: Pick<NatsConnection, "flush">, clock: Clock): Promise<void> {
+  await connection.flush();
+  await new Promise<void>((resolve) => clock.defer(resolve));
 }

@@ -3,7 +3,7 @@
  * the permission fail. New calls then fail at once for a short time. After that they are sent again, because the permissions may have changed.
  */
 import { QuorateError } from "#common/errors";
-import type { Clock, Refusal } from "#protocol/ports";
+import { type Clock, overLimitAdvice, type Refusal } from "#protocol/ports";
 
 const failFastMs = 2000;
 
@@ -29,13 +29,21 @@ export class MissingPermissions {
   }
 
   /** Returns the error for a denial, or null if no call needs that permission. A denial that affects ordinary calls also starts the fail-fast period. */
-  #errorOf({ operation, subject, kind }: Refusal): QuorateError | null {
+  #errorOf({ operation, subject, kind, isOverLimit }: Refusal): QuorateError | null {
+    if (isOverLimit === true)
+      return this.#failFast(
+        new QuorateError("FORBIDDEN", `this client may not subscribe to all its subjects: ${overLimitAdvice}`),
+      );
     const error = new QuorateError(
       "FORBIDDEN",
       `the NATS server does not let this client ${operation} ${operation === "publish" ? "to" : "to the subject"} ${subject}: ` +
         "give its user that permission, or name the user that it has with --user, QUORATE_USER or the option user",
     );
     if (kind !== "discover" && kind !== "reply" && kind !== "client") return kind === "admin" ? error : null;
+    return this.#failFast(error);
+  }
+
+  #failFast(error: QuorateError): QuorateError {
     this.#error = error;
     this.#untilMs = this.#clock.now() + failFastMs;
     return error;
