@@ -46,6 +46,8 @@ export async function killRestore(stage: Stage, waits: Waits, file: CheckedBacku
   const { phase } = state;
   if (phase !== "preparing")
     await listAll(stage, waits, cluster.client(`reader-${losses}`, 1000), saved, (ensemble, found) => {
+      // An ensemble that is not restored has gone on since the backup.
+      if (plan.only?.includes(ensemble) === false) return;
       const absent = saved.get(ensemble)?.find((key) => !found.has(key));
       if (absent !== undefined) stage.found("operator", `half-restored: ${ensemble} serves without its key ${absent}`);
     });
