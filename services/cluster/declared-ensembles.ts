@@ -12,6 +12,7 @@ import {
 } from "#protocol/cluster/adoption";
 import { type ClusterState, type EnsembleInfo, find, memberNamed, placesOf } from "#protocol/cluster/cluster-state";
 import { ensembleIdOf } from "#protocol/cluster/ensemble-id";
+import { baseFeatures } from "#protocol/cluster/features";
 import type { Finding, Findings } from "#protocol/cluster/health";
 import { parseLabel } from "#protocol/cluster/obsolete-copy";
 import type { RootCommand } from "#protocol/cluster/root-operations";
@@ -178,7 +179,9 @@ export class Declarations {
       if (obstacle !== null) this.#reasons.set(name, obstacle);
       if (obstacle !== null || this.#changing.has(name)) continue;
       this.#changing.add(name);
-      change({ type: "adoptEnsemble", name, members, adoption: adoptionOf(name, answers) })
+      const adopt = { type: "adoptEnsemble", name, members, adoption: adoptionOf(name, answers) } as const;
+      // The features keep 0.9.0 from starting on a directory that has the entry, and running it as a fixed member again.
+      change({ type: "batch", commands: [{ type: "finalize", features: baseFeatures }, adopt] })
         .catch((error: unknown) => void this.#reasons.set(name, (error as Error).message))
         .finally(() => this.#changing.delete(name));
     }

@@ -1,6 +1,7 @@
 /** PROTOCOL R33: the option `ensembles` makes pinned ensembles of a cluster, which adopts the data of fixed members. */
 import { describe, expect, it } from "vitest";
 import type { QuorateError } from "#common/errors";
+import { baseFeatures, ownVersions } from "#protocol/cluster/features";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { sized } from "#test/support/short-run";
 import { type ClusterOptions, seededRandom, TestCluster, textOf } from "../node/cluster.ts";
@@ -297,10 +298,26 @@ describe("the directories of fixed members", () => {
     expect(three.map((name) => cluster.member(name).storage.read("demo", "k").kind)).toEqual(Array(3).fill("found"));
   });
 
-  it("R33: enable every feature, so that no release starts that would run them outside the cluster", async () => {
-    const cluster = await upgraded();
+  // Without the feature `adoption`, 0.9.0 would start on the directory, and run the ensemble outside the cluster again.
+  it.each([false, true])("R33: run only under a state that keeps 0.9.0 out; had a cluster: %s", async (hadCluster) => {
+    const copies = await fixedCopies("n3");
+    const cluster = new TestCluster(three, { ensembles: [], first: three });
+    // A node also stores the base features by a command of their own, which may come later than the adoption.
+    const isOnlyFeatures = (text: string): boolean => text.includes("finalize") && !text.includes("adoptEnsemble");
+    cluster.loses = (_, { messages }) =>
+      messages.some((one) => one.type === "request" && isOnlyFeatures(Buffer.from(one.value ?? []).toString()));
+    if (hadCluster) {
+      cluster.versions = { ...ownVersions, features: baseFeatures.filter((name) => name !== "adoption") };
+      cluster.start();
+      await ready(cluster);
+      for (const name of three) cluster.kill(name);
+    }
+    for (const [name, copy] of copies) await store(cluster, name, copy);
+    [cluster.versions, cluster.declared] = [ownVersions, demo];
     cluster.start();
-    await cluster.until(() => cluster.member("n2").node.status().membership.id !== null);
-    expect(new TextDecoder().decode(cluster.member("n2").storage.manager()!)).toContain('"features":["adoption"');
+    const storedBy = (name: string): string => new TextDecoder().decode(cluster.member(name).storage.manager());
+    const adopters = (): string[] => three.filter((name) => storedBy(name).includes('"name":"demo"'));
+    await cluster.until(() => adopters().length > 0);
+    for (const name of adopters()) expect(storedBy(name)).toContain('"features":["adoption"');
   });
 });

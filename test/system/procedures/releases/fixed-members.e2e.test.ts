@@ -17,14 +17,18 @@ describe.each(["996bc727", "6883836b"])("fixed members of %s", (commit) => {
     site.install("old");
   });
 
-  it("become a cluster with all their data, which can then be administered", async () => {
+  it("become a cluster with all their data, which can be administered, and in which the old release does not start", async () => {
     const site = siteOf();
     await site.runLines([...start, "# Start the clients."]);
     await site.ledger.moreWrites();
     await site.runLines(["# Stop the clients.", "# Stop n1, n2 and n3.", "# Install the new version.", ...start]);
+    // The old release would run the ensemble outside the cluster again.
+    await site.runLines(["# Stop n1, n2 and n3.", "# Install the old version.", ...start.slice(0, -1)]);
+    await site.runLines(nodes.map((name) => `# Wait until ${name} exits with CONFIG.`));
     await site.runLines([
+      "# Install the new version.",
+      ...start,
       "# Start the clients.",
-      "quorate cluster finalize --cluster shop",
       "quorate cluster create-ensemble users --replicas 3 --cluster shop",
     ]);
     await site.ledger.moreWrites();
