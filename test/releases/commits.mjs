@@ -15,6 +15,7 @@ export const versions = new Map([
   ["47e683c4", "0.7.0"],
   ["e4225970", "0.8.0"],
   ["6883836b", "0.9.0"],
+  ["0ed51b31", "0.10.0"],
 ]);
 export const releases = [...versions.keys()];
 

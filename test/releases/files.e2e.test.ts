@@ -8,7 +8,7 @@ import { catalogue } from "#machines/catalogue";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { readRecording } from "#visualizer/history/recording";
 import { withoutProgress } from "../coverage/progress-lines.ts";
-import { releases } from "./commits.mjs";
+import { previousRelease, releases } from "./commits.mjs";
 import { fixtures, installed, offline, scratch } from "./fixtures.ts";
 
 function unpacked(release: string, name: string): string {
@@ -103,9 +103,9 @@ it.each([...releasesBySchedule.values()])(
   },
 );
 
-describe("the test file of 0.9.0", () => {
+describe("the test file of the last release", () => {
   it.each(["model", "door"])("passes --check for the unchanged %s", async (exported) => {
-    expect(await projectOf("6883836b")(exported)).toEqual({ code: 0, err: "" });
+    expect(await projectOf(previousRelease)(exported)).toEqual({ code: 0, err: "" });
   });
 
   it.each([
@@ -113,7 +113,7 @@ describe("the test file of 0.9.0", () => {
     ["a renamed payload", "weak:", "gentle:", "is stale"],
     ["another delay", "500:", "400:", "does not pass"],
   ])("fails --check after %s", async (_change, before, after, message) => {
-    expect(await projectOf("6883836b")("model", [before, after])).toEqual({
+    expect(await projectOf(previousRelease)("model", [before, after])).toEqual({
       code: 1,
       err: expect.stringContaining(message),
     });

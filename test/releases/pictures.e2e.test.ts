@@ -4,9 +4,11 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { isCurrentPicture, withChartHash } from "#api/inspection/stored-picture";
 import { chartDefinition } from "#visualizer/chart/definition";
+import { previousRelease } from "./commits.mjs";
 import { fixtures, installed, offline } from "./fixtures.ts";
 
 const source = join(fixtures, "drawn.mjs");
+const pictures = join(fixtures, "files", previousRelease, "pictures");
 
 function check(out: string, flags: readonly string[], before = "", after = ""): ReturnType<typeof offline> {
   const file = join(installed().dir, "drawn.mjs");
@@ -15,16 +17,15 @@ function check(out: string, flags: readonly string[], before = "", after = ""): 
 }
 
 describe.each([[[]], [["--overview"]], [["--format", "mermaid"]]])("draw --check %j", (flags) => {
-  it("accepts a picture of 0.9.0 until a state or an event changes", async () => {
-    const out = join(fixtures, "files/6883836b/pictures");
-    expect(await check(out, flags)).toMatchObject({ code: 0, err: expect.stringContaining("is up to date") });
+  it("accepts a picture of the last release until a state or an event changes", async () => {
+    expect(await check(pictures, flags)).toMatchObject({ code: 0, err: expect.stringContaining("is up to date") });
     const changes = [
       ["broken", "dead"],
       ['onDone: "off"', 'onDone: "broken"'],
     ];
     if (flags[0] !== "--overview") changes.push(["poll:", "ask:"], ["turn <on>", "start"]);
     for (const change of changes)
-      expect(await check(out, flags, ...change)).toMatchObject({
+      expect(await check(pictures, flags, ...change)).toMatchObject({
         code: 1,
         err: expect.stringContaining("out of date"),
       });
@@ -50,7 +51,7 @@ it("the hash of a chart stays the same, and makes the picture of another rendere
 it("refuses another picture without a hash, although it has the same names, and draws it again", async () => {
   const { dir } = installed();
   const flags = ["--format", "mermaid"];
-  const stored = readFileSync(join(fixtures, "files/6883836b/pictures/oven.mmd"), "utf8");
+  const stored = readFileSync(join(pictures, "oven.mmd"), "utf8");
   writeFileSync(join(dir, "oven.mmd"), stored.replace(/%% chart.*\n/, "").replace("light", "glow"));
   expect(await check(dir, flags)).toMatchObject({
     code: 1,

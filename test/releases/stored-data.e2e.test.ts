@@ -68,7 +68,7 @@ describe.each(releases)("the data directory $name of $release", ({ release, name
     expect(JSON.parse(dumped.out).accessRules).toEqual(sinceFormat5.includes(release) ? Object.keys(accessRules) : []);
     expect(fingerprint(dir)).toBe(before);
     const { client, quorate } = await startOn(dir);
-    const restored = await quorate("restore", file, "--as", "main=main2", "--as", "fixed=fixed2");
+    const restored = await quorate("restore", file, "--as", "main=main2", "--as", "fixed=fixed2", "--no-ring");
     expect(restored).toMatchObject({ code: 0, err: "" });
     expect(await listed(client, "main2")).toEqual(inMain);
     expect(await client.ensembles()).not.toContain("gone");
@@ -131,7 +131,9 @@ it.each(releases.slice(1).filter(({ name }) => name === "n1"))(
   "the backup file of $release without the ring restores",
   async ({ release, inMain }) => {
     const { client, quorate } = await startOn(copyOf("format-2"));
-    const restored = await quorate("restore", join(fixtures, release, "main.backup"), "--as", "main=restored");
+    // From 0.10.0 on, the file says that its cluster had access rules.
+    const flags = ["--as", "main=restored", ...(releasesSince("0ed51b31").includes(release) ? ["--no-access"] : [])];
+    const restored = await quorate("restore", join(fixtures, release, "main.backup"), ...flags);
     expect(restored).toMatchObject({ code: 0, err: "" });
     expect(await listed(client, "restored")).toEqual(inMain);
     await expectCounterAndExpiry(client, "restored");

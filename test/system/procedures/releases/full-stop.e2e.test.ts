@@ -1,4 +1,4 @@
-/** The upgrade of three nodes from each data format, as docs/operations/UPGRADING.md prints it. Only 0.8.0 has all base features. */
+/** The upgrade of three nodes from each data format, as docs/operations/UPGRADING.md prints it. */
 import { describe, it } from "vitest";
 import { firstStart, pinnedStart } from "../support/first-start.ts";
 import { upgrading } from "../support/pages.ts";
@@ -19,7 +19,7 @@ describe.each([
   [3, "b3d3653"],
   [5, "996bc727"],
   [6, "19643699"],
-  [6, "e4225970"],
+  [6, "6883836b"],
 ])("format %i of %s", (format, release) => {
   const procedure = proceduresOn(
     useSite(async (site) => {
