@@ -39,7 +39,7 @@ export interface Holdings {
 export interface Holder {
   readonly name: NodeName;
   readonly instance: string;
-  /** Absent if the node runs a release up to 0.9.0. */
+  /** Absent if the node runs a release up to 0.9.0, which a full stop has missed. */
   readonly holdings?: Holdings | undefined;
 }
 

@@ -155,7 +155,7 @@ export interface ClusterState {
   readonly placement?: Placement;
 }
 
-/** Nodes of 0.9.0 have this `backend` in each ensemble's text, which the summary of the gossip hashes. */
+/** Nodes of 0.10.0 have this `backend` in each ensemble's text, which the summary of the gossip hashes. */
 export const legacyBackend = "kv";
 
 /** The maximum length of an ensemble's options, in characters of JSON. */

@@ -1,7 +1,7 @@
 /**
- * Carries the params of guards over a socket. An inspector of 0.9.0 refuses a further field or type of frame, and would
- * use up its limit of charts on each new set of params. So a chart is sent twice without params, first under a key that
- * lists its guards with them. No record names that key, so such an inspector ignores it.
+ * Carries the params of guards over a socket. An inspector of 0.10.0 refuses a further field or type of frame, and
+ * reads the params in this form: a chart is sent twice without params, first under a key that lists its guards with
+ * them. No record names that key.
  */
 import type { ApplicationFrame } from "./application-frames.ts";
 

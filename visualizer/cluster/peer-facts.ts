@@ -22,7 +22,7 @@ export interface FactRow {
 }
 
 /**
- * A trace has a part of the facts. It stands in for a survey in the past, in a recording, and for a node of 0.9.0.
+ * A trace has a part of the facts. It stands in for a survey in the past, and in a recording.
  * @param actors all traced actors, by their ids.
  */
 export function factRows(

@@ -4,7 +4,7 @@ import { factRows } from "#visualizer/cluster/peer-facts";
 import { InspectedState } from "#visualizer/history/world";
 import { Script } from "../entries.ts";
 
-it("marks what differs, takes the trace for a node of 0.9.0, and says nothing of a silent one", () => {
+it("marks what differs, takes the trace for a node that was not surveyed, and says nothing of a silent one", () => {
   const [script, world] = [new Script(), new InspectedState()];
   const fact = { epoch: 3, seq: 7, leader: "n1", views: [["n1", "n2", "n3", "n4"]], pending: [] };
   for (const node of ["n1", "n2"]) script.record(node, { context: { fact, trusted: true } });

@@ -34,7 +34,7 @@ export function PeerFacts({ ensemble }: { readonly ensemble: string }) {
   );
 }
 
-/** Nodes of 0.9.0 do not trace their branches. */
+/** Recordings up to 0.9.0 have no branches. */
 export function Branches({ context: { branches } }: Pick<ActorNow, "context">) {
   if (!Array.isArray(branches)) return null;
   return (
