@@ -7,17 +7,23 @@ import { planWithSearch } from "#coverage/plan/plan-tests";
 import { machineOf } from "./chart-source.ts";
 
 const planOf = (config: string, options = {}): SearchedPlan => planWithSearch(defineModel(machineOf(config)), options);
-const survey = `{ initial: "form", states: {
+const survey = `{ id: "survey", initial: "form", states: {
   form: { initial: "editing", states: { editing: { on: { reject: "failed" } }, failed: {} } },
   lost: {},
 } }`;
 const idle = { start() {}, send() {} };
 
 it.each<[string, Partial<Sut>, RegExp]>([
-  ["a key that is no state", { states: { form() {}, failed() {} } }, /"failed" is no state.*write "form.failed"/],
+  ["a key that is no state", { states: { form() {}, "lost.failed"() {} } }, /"lost.failed" is no state/],
+  ...["failed", "#survey.form.failed", "survey.form.failed"].map((key): [string, Partial<Sut>, RegExp] => [
+    `a failing check under the key ${key}`,
+    { states: { [key]: () => false } },
+    /"form.failed".*returned false/,
+  ]),
   ["a check that returns false", { states: { "form.failed": () => false } }, /"form.failed".*returned false/],
   ["a check that resolves to false", { states: { form: async () => false } }, /"form".*returned false/],
   ["an observation that is false", { states: { form() {} }, observe: () => false }, /observe returned false/],
+  ["the id of the machine", { states: { form() {}, survey: () => false } }, /"survey" is no state/],
   ["no checks", {}, /no checks/],
   ["an empty table of checks", { states: {} }, /no checks/],
   ["an observation without values", { observe() {} }, /no checks/],
@@ -109,4 +115,16 @@ it("the checks of an adapter are read only while its system runs", async () => {
     pageAdapter(() => expect.unreachable("no browser")),
   );
   expect(tests[0]?.failure?.message).toContain("no browser");
+});
+
+it("an adapter's key that could mean two states is refused, and a whole path means only its own", async () => {
+  const step = { initial: "open", states: { open: {} } };
+  const states = { a: { ...step, on: { NEXT: "b" } }, b: step };
+  const nested = planOf(JSON.stringify({ initial: "a", states }));
+  const checks = { states: { open() {} } };
+  await expect(runPath(nested, nested.tests[0], { ...idle, ...checks })).rejects.toThrow('write "a.open" or "b.open"');
+  const both = planOf(JSON.stringify({ initial: "open", states: { open: { on: { NEXT: "b" } }, b: step } }));
+  const checked = new Set<string>();
+  await runPlan(both, { ...idle, states: { open: (wanted) => void checked.add(wanted.states.join()) } });
+  expect([...checked]).toEqual(["open"]);
 });
