@@ -1,11 +1,13 @@
 /** `quorate nats-config`: a configuration of nats-server in which each user can do what its role needs, and no more. */
 import { randomBytes } from "node:crypto";
-import { type Command, Option } from "commander";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type Command, InvalidArgumentError, Option } from "commander";
 import { UsageError } from "#common/coded-error";
 import { nodesUser } from "#protocol/identifiers";
 import { type Permissions, permissionsOf, type Role } from "#transport/permissions";
 import type { Terminal } from "../terminal/output.ts";
-import { name, nameList, oneOf, wholeNumber } from "../input/parse.ts";
+import { listItems, name, nameList, oneOf, wholeNumber } from "../input/parse.ts";
 
 /** How an existing server authenticates its applications. docs/operations/ACCESS.md has the steps for each. */
 const startingPoints = ["no-users", "user", "token", "users", "accounts", "operator"] as const;
@@ -14,6 +16,20 @@ interface User extends Permissions {
   readonly user: string;
   readonly role: Role;
 }
+
+/** A server of a NATS cluster. */
+interface Server {
+  /** The name or address at which the other servers reach it. An IPv6 address has brackets. */
+  readonly host: string;
+  /** The port for clients, if it is not that of `--port`. */
+  readonly port: number | undefined;
+  readonly routePort: number;
+}
+
+const defaultRoutePort = 6222;
+const routeUser = "route";
+const secret = "It holds passwords: only the server may read this file.";
+const portNumber = wholeNumber(1, 65_535);
 
 interface NatsConfigOptions {
   readonly cluster: string;
@@ -25,6 +41,9 @@ interface NatsConfigOptions {
   readonly tlsCert?: string;
   readonly tlsKey?: string;
   readonly tlsCa?: string;
+  readonly routeCa?: string;
+  readonly servers?: readonly Server[];
+  readonly out?: string;
 }
 
 export function addNatsConfigCommand(program: Command, terminal: Terminal): void {
@@ -37,18 +56,26 @@ export function addNatsConfigCommand(program: Command, terminal: Terminal): void
     .addOption(
       new Option("--existing <kind>", `print only what to add to a server that has: ${startingPoints.join(", ")}`)
         .argParser(oneOf(startingPoints))
-        .conflicts(["port", "tlsCert", "tlsKey", "tlsCa"]),
+        .conflicts(["port", "tlsCert", "tlsKey", "tlsCa", "routeCa", "servers", "out"]),
     )
-    .option("--port <port>", "where the server listens", wholeNumber(1, 65_535), 4222)
+    .option(
+      "--servers <hosts>",
+      `a configuration for each of these, with routes between them; each is HOST[:PORT[:ROUTE_PORT]], by default with ${defaultRoutePort} for routes`,
+      serverList,
+    )
+    .option("--out <dir>", "write the configurations as nats-1.conf and so on, which only you can read")
+    .option("--port <port>", "where the server listens", portNumber, 4222)
     .option("--tls-cert <file>", "the server's certificate; without TLS others on the network can read passwords")
     .option("--tls-key <file>", "the key of that certificate")
-    .option("--tls-ca <file>", "clients must have a certificate that this authority has signed");
+    .option("--tls-ca <file>", "clients must have a certificate that this authority has signed")
+    .option("--route-ca <file>", "the authority of the servers' certificates (else: --tls-ca, or those of the system)");
   command.addHelpText(
     "after",
     `
 Example:
   (umask 077; quorate nats-config --users nodes,app,ops > nats.conf)
   nats-server -c nats.conf
+  quorate nats-config --users nodes,app,ops --servers nats1,nats2,nats3 --out nats
   quorate nats-config --users nodes,app,ops --existing accounts
 
 Passwords are new at each call. docs/operations/ACCESS.md describes the roles.
@@ -56,7 +83,13 @@ Passwords are new at each call. docs/operations/ACCESS.md describes the roles.
   );
   command.action(() => {
     const options = command.opts<NatsConfigOptions>();
-    terminal.out(natsConfig(options));
+    if (options.routeCa !== undefined && (options.servers === undefined || options.tlsCert === undefined))
+      throw new UsageError("--route-ca needs --servers and --tls-cert");
+    const configs = options.servers === undefined ? [natsConfig(options)] : clusterConfigs(options, options.servers);
+    if (options.out !== undefined) for (const path of save(configs, options.out)) terminal.out(`${path}\n`);
+    else if (configs.length === 1) terminal.out(configs.join(""));
+    // The headings are no comments, so that nats-server refuses the whole output as one file.
+    else terminal.out(configs.map((config, index) => `==> ${serverName(index)}.conf <==\n${config}`).join("\n"));
     if (options.operators === undefined && !options.users.includes("ops"))
       terminal.err(
         "warning: no user is an operator, so only nodes can change the cluster; name one with --operators\n",
@@ -64,15 +97,84 @@ Passwords are new at each call. docs/operations/ACCESS.md describes the roles.
   });
 }
 
+function serverList(list: string, before: readonly Server[] = []): Server[] {
+  const servers = listItems(list).map((item) => {
+    const [, host, port, routePort] = /^([\w.-]+|\[[\da-fA-F:.]+\])(?::(\d+))?(?::(\d+))?$/.exec(item) ?? [];
+    if (host === undefined)
+      throw new InvalidArgumentError(
+        "It takes HOST, HOST:PORT or HOST:PORT:ROUTE_PORT for each, like nats1,nats2,nats3.",
+      );
+    return {
+      host,
+      port: port === undefined ? undefined : portNumber(port),
+      routePort: routePort === undefined ? defaultRoutePort : portNumber(routePort),
+    };
+  });
+  return [...before, ...servers];
+}
+
+function serverName(index: number): string {
+  return `nats-${index + 1}`;
+}
+
+/** Returns a whole configuration for each server. All have the same passwords. @throws UsageError */
+function clusterConfigs(options: NatsConfigOptions, servers: readonly Server[]): string[] {
+  const ports = servers.flatMap(({ host, port = options.port, routePort }) => [
+    `${host}:${port}`,
+    `${host}:${routePort}`,
+  ]);
+  const repeated = ports.find((one, index) => ports.indexOf(one) !== index);
+  if (repeated !== undefined)
+    throw new UsageError(`--servers uses ${repeated} twice: on one machine, give each server HOST:PORT:ROUTE_PORT`);
+  const accounts = `accounts {\n${account(usersOf(options))}}\n`;
+  const password = drawPassword();
+  // The two ends of a route check each other's certificates.
+  const routeTls = tlsBlock(options, options.routeCa ?? options.tlsCa).replaceAll(/^(?=.)/gm, "  ");
+  const routes = servers.map(({ host, routePort }) => `nats://${routeUser}:${password}@${host}:${routePort}`);
+  return servers.map(
+    ({ host, port = options.port, routePort }, index) =>
+      `# nats-server at ${host} for the Quorate cluster ${options.cluster}. ${secret}
+server_name: ${text(serverName(index))}
+${listenLine(host, port)}
+${tlsBlock(options, options.tlsCa)}cluster {
+  name: ${text(options.cluster)}
+  ${listenLine(host, routePort)}
+  # Whoever has this password can read and send on all subjects.
+  authorization { user: ${text(routeUser)}, password: ${text(password)} }
+${routeTls}  routes: [
+${routes
+  .toSpliced(index, 1)
+  .map((route) => `    ${text(route)}\n`)
+  .join("")}  ]
+}
+${accounts}`,
+  );
+}
+
+/** A server on loopback stays there. Any other listens on all addresses, because it may not own that of its name. */
+function listenLine(host: string, port: number): string {
+  return /^(?:localhost|127(?:\.\d+){3}|\[::1\])$/.test(host) ? `listen: ${text(`${host}:${port}`)}` : `port: ${port}`;
+}
+
+/** @returns the paths. @throws UsageError before anything is written, if a file exists. */
+function save(configs: readonly string[], directory: string): string[] {
+  const files = configs.map((config, index) => ({ config, path: join(directory, `${serverName(index)}.conf`) }));
+  const taken = files.find(({ path }) => existsSync(path));
+  if (taken !== undefined)
+    throw new UsageError(`${taken.path} exists, and a new one would have other passwords: remove it, or change --out`);
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  for (const { path, config } of files) writeFileSync(path, config, { flag: "wx", mode: 0o600 });
+  return files.map(({ path }) => path);
+}
+
 /** @throws UsageError */
 export function natsConfig(options: NatsConfigOptions): string {
   const { cluster, existing, port } = options;
   const users = usersOf(options);
-  const secret = "It holds passwords: only the server may read this file.";
   if (existing === undefined)
     return `# nats-server for the Quorate cluster ${cluster}. ${secret}
 port: ${port}
-${tlsBlock(options)}accounts {
+${tlsBlock(options, options.tlsCa)}accounts {
 ${account(users)}}
 `;
   switch (existing) {
@@ -164,10 +266,11 @@ function drawPassword(): string {
   return randomBytes(24).toString("base64url");
 }
 
-function tlsBlock({ tlsCert, tlsKey, tlsCa }: NatsConfigOptions): string {
-  if (tlsCert === undefined && tlsKey === undefined && tlsCa === undefined) return "";
+/** @param authority the file of the authority that must have signed the other side's certificate. */
+function tlsBlock({ tlsCert, tlsKey }: NatsConfigOptions, authority: string | undefined): string {
+  if (tlsCert === undefined && tlsKey === undefined && authority === undefined) return "";
   if (tlsCert === undefined || tlsKey === undefined) throw new UsageError("TLS needs --tls-cert and --tls-key");
-  const clients = tlsCa === undefined ? "" : `\n  ca_file: ${text(tlsCa)}\n  verify: true`;
+  const clients = authority === undefined ? "" : `\n  ca_file: ${text(authority)}\n  verify: true`;
   return `tls {\n  cert_file: ${text(tlsCert)}\n  key_file: ${text(tlsKey)}${clients}\n}\n`;
 }
 
