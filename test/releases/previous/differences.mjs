@@ -10,7 +10,31 @@
  *
  * A test whose group has `when` may pass, and is excused only if its error matches.
  */
-const groups = [];
+const groups = [
+  {
+    kind: "break",
+    reason: "A Keyv with a namespace no longer reads and deletes keys outside it, which can be the application's.",
+    tests: {
+      "test/api/keyv.test.ts": [
+        "without key prefixes, an entry of version 0.1.0 is found, and does not return after it was replaced",
+      ],
+    },
+  },
+  {
+    kind: "wording",
+    reason: "The error for a repeated once says that the first event was applied.",
+    tests: {
+      "test/actors/storage/event-print.test.ts": [
+        "send and a stored event refuse another event, also with the longest names",
+      ],
+    },
+  },
+  {
+    kind: "wrong result",
+    reason: "An adapter's key that can mean only one state was refused.",
+    tests: { "test/coverage/adapters.test.ts": ["a key that is no state is an error"] },
+  },
+];
 
 export const differences = groups.flatMap(({ tests, ...group }) =>
   Object.entries(tests).flatMap(([file, names]) => names.map((test) => ({ file, test, ...group }))),
