@@ -29,6 +29,22 @@ export const closedMark: Rights = { read: [], write: [] };
 /** The mark from the first rule on, until every node has stored a rule. */
 export const unconfirmedMark: Rights = { read: ["root/unconfirmed"], write: [] };
 
+/** The mark's `write` has this note from a change that takes a user's right to the ring until it is in force. */
+export function ringRevocation(user: string): string {
+  return `root/unconfirmed/${user}`;
+}
+
+/** Whether the user would lose a right to the ring that these rules give it. */
+export function takesRingRight(rules: readonly AccessRule[], user: string, rights: Rights | null): boolean {
+  const before = rules.find(({ name }) => name === user);
+  const after = rights === null ? [] : [{ name: user, ...rights }];
+  return (["read", "write"] as const).some((right) =>
+    before?.[right]
+      .map((scope) => scope || ringScope)
+      .some((scope) => scope.startsWith(ringScope) && forbiddenBy(after, user, right, scope) !== null),
+  );
+}
+
 export function markIn(rules: readonly AccessRule[]): AccessRule | undefined {
   return rules.find(({ name }) => name === nodesUser);
 }

@@ -69,6 +69,8 @@ export interface AdminInternals {
   accept(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   setPaused(isPaused: boolean, options?: CallOptions): Promise<void>;
   plan(options?: CallOptions): Promise<ClusterPlan>;
+  /** Resolves when every node has an access rule on its disk, unless the cluster has none. */
+  confirmClosed(options?: CallOptions): Promise<void>;
   /** Returns the highest epoch that the nodes know of an ensemble or a keyspace, also of a deleted one. */
   lastEpochOf(name: string, options?: CallOptions): Promise<number>;
   /** Lets a leaving node stay. A `remove` that still waits fails with CANCELLED. */

@@ -137,17 +137,18 @@ export interface AdminClient {
   access(options?: CallOptions): Promise<AccessRules>;
   /**
    * Replaces the rights of a user. Null removes the user's rule. The first rule closes the cluster: users without a rule
-   * have no rights until `openAccess`. It needs all nodes, and resolves when each has stored it. A later change reaches
-   * the leaders in about a second. The rules protect nothing if the NATS server lets a client choose any user name
-   * (docs/operations/ACCESS.md).
+   * have no rights until `openAccess`. The call resolves when the change is in force on every node that can still
+   * serve, and the first rule needs all nodes. The rules protect nothing if the NATS server lets a client choose any user
+   * name (docs/operations/ACCESS.md).
    * @returns all rules.
-   * @throws QuorateError UNAVAILABLE if a node cannot store the first rule; UNKNOWN_OUTCOME if it fails during the call,
-   *   and then for each change until it has a rule or is removed.
+   * @throws QuorateError UNAVAILABLE if a node cannot store the first rule; UNKNOWN_OUTCOME if the rules were changed, but
+   *   silent nodes could still serve under the old ones.
    */
   setAccess(user: string, rights: UserRights | null, options?: CallOptions): Promise<AccessRules>;
   /**
    * Removes all access rules, so that everybody may read and write everything. A node with the setting
    * `requireAccessRules` refuses everybody instead.
+   * @throws QuorateError UNKNOWN_OUTCOME, as `setAccess` does.
    */
   openAccess(options?: CallOptions): Promise<void>;
   /**

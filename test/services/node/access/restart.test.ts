@@ -10,7 +10,8 @@ it("a node refuses a user from its first moment if a right was taken away while 
   await cluster.clock.advance(3000);
   cluster.kill("n3");
   await cluster.clock.advance(3000);
-  await setAccess("carol", null);
+  // The call cannot tell that n3, which alone has the ensemble, is not merely cut off.
+  await expect(setAccess("carol", null)).rejects.toMatchObject({ code: "UNKNOWN_OUTCOME" });
   const carol = clientOf("carol");
   // The restarted node hears the other nodes late.
   cluster.meddle = (from, channel) => (channel.kind === "peer" && channel.node === "n3" && from !== "n3" ? [60] : [0]);
