@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
 import type { Finding, StoreReport } from "#services/storage/check/findings";
+import { withUnusedConfig } from "../input/target.ts";
 import { type Terminal, table, toJson } from "../terminal/output.ts";
 import { ProgressBar } from "../terminal/progress-bar.ts";
 
@@ -28,8 +29,7 @@ Exit codes: 0 sound, 1 damaged (or LOCKED), 2 the command line is wrong.
 `;
 
 export function addVerifyCommand(program: Command, terminal: Terminal): void {
-  program
-    .command("verify")
+  withUnusedConfig(program.command("verify"))
     .description("check the store of a node that is stopped, or a backup file")
     .argument("<dir>", "the node's data directory, or a backup file; - is standard input")
     .option("--json", "print the report as JSON, errors too")

@@ -1,6 +1,6 @@
 /** Which cluster a command talks to: named by options, or the one that `quorate up` runs on the data directory. */
 import { existsSync } from "node:fs";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { type ErrorCode, QuorateError } from "#common/errors";
 import type { ClientOptions, ConnectionOptions, QuorateClient } from "#services/types/public-types";
 import { type Environment, localServer, readConfiguration } from "#api/wiring/nats-target";
@@ -92,6 +92,11 @@ export function withTargetOptions(command: Command, timeoutMs?: number): Command
       timeoutMs,
     )
     .option("--json", "print JSON, errors too");
+}
+
+/** Lets a script pass the same `--config` to a command that needs no cluster as to those around it. */
+export function withUnusedConfig(command: Command): Command {
+  return command.addOption(new Option("--config <file>").hideHelp());
 }
 
 /** The options of a call for `--timeout`. */

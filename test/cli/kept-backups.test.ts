@@ -132,6 +132,11 @@ describe("quorate verify FILE", () => {
     expect({ code, ...JSON.parse(out) }).toMatchObject({ code: 0, sound: true, entries: count });
   });
 
+  it("takes the --config of the commands around it", async () => {
+    const file = save("whole.backup", backupText([head, ...entries(2)]).text);
+    expect(await quorate("verify", file, "--config", save("ops.json", "{}"))).toMatchObject({ code: 0 });
+  });
+
   it("prints what a file holds and lacks, as text", async () => {
     const { text } = backupText([head, ...entries(2), ringLine], { omits: ["access"] }, ["a \u001b[2Jgap"]);
     const { code, out } = await quorate("verify", save("gaps.backup", text));
