@@ -37,6 +37,7 @@ it.each([0, 1, 2])("shard %i refuses every call, names the remedy, and is filled
     () => store.create(key, "taken", briefly),
     () => store.delete(key, briefly),
     () => store.counter(key).add(1, briefly),
+    () => store.acquire(key, briefly),
     () => store.list({}, briefly).toArray(),
   ])
     await expect(cluster.result<unknown>(call())).rejects.toThrow(remedy);

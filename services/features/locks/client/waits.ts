@@ -10,7 +10,7 @@ import type { CallOptions } from "../../../types/public-types.ts";
 
 export interface WaitPorts {
   readonly clock: Clock;
-  readonly locator: Pick<Locator, "leaderOf" | "explain">;
+  readonly locator: Pick<Locator, "leaderOf" | "explain" | "refusalSince">;
 }
 
 /** A shorter wait without a leader is reported as TIMEOUT and not as UNAVAILABLE, because the first reply may still be in flight. */
@@ -59,7 +59,8 @@ export class Wait {
 
   /** The error for a wait during which no leader has responded. */
   unavailable(cause?: unknown): QuorateError {
-    const why = this.#ports.locator.explain(this.#ensemble);
+    const { locator } = this.#ports;
+    const why = locator.refusalSince(this.#ensemble, this.#startMs) ?? locator.explain(this.#ensemble);
     return new QuorateError("UNAVAILABLE", `waiting for ${this.name} failed: ${why}`, { cause });
   }
 
@@ -73,7 +74,8 @@ export class Wait {
       return new QuorateError("TIMEOUT", `${this.name} was not free in time`);
     if (locator.leaderOf(this.#ensemble) === undefined && clock.now() - this.#startMs >= minSilenceMs)
       return this.unavailable();
-    return new QuorateError("TIMEOUT", `waiting for ${this.name} failed: the leader did not answer in time`);
+    const why = locator.refusalSince(this.#ensemble, this.#startMs) ?? "the leader did not answer in time";
+    return new QuorateError("TIMEOUT", `waiting for ${this.name} failed: ${why}`);
   }
 }
 

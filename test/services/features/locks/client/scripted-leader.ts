@@ -36,7 +36,7 @@ export function scriptedLeader() {
     }).then(read);
   let draws = 0;
   const random = { below: (limit: number) => (draws = (draws * 75 + 74) % 65_537) % limit };
-  const locator = { leaderOf: () => "n1", explain: () => "no leader" };
+  const locator = { leaderOf: () => "n1", explain: () => "no leader", refusalSince: () => undefined };
   const leader = {
     clock,
     epoch: 5,

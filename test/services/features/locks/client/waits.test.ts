@@ -10,7 +10,10 @@ it.each([
   [99, undefined, null, "did not answer in time"],
 ])("after %i ms with the leader %s and the claim %j: %s", (timeoutMs, leader, claim, message) => {
   const clock = new ManualClock();
-  const ports = { clock, locator: { leaderOf: () => leader as never, explain: () => "no leader" } };
+  const ports = {
+    clock,
+    locator: { leaderOf: () => leader as never, explain: () => "no leader", refusalSince: () => undefined },
+  };
   const wait = Object.assign(new Wait(ports, "demo", "job", { timeoutMs }), { claim });
   clock.pass(timeoutMs - 1);
   wait.throwIfOver();
