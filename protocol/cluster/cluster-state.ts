@@ -60,7 +60,7 @@ export interface EnsembleInfo {
   readonly views: Views;
   /** The initial view. A peer in this view that has never stored a fact starts from it. */
   readonly created: View;
-  /** JSON. Only `firstEpoch` and `adoption` are read (recovery.ts). Older versions may have stored more. */
+  /** JSON. Only `firstEpoch`, `awaitsRestore` and `adoption` are read (recovery.ts). Older versions may have stored more. */
   readonly options: string;
   /**
    * Whether the ensemble was deleted. The entry stays until the horizon passes it, or a new generation takes the name.

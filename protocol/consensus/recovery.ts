@@ -38,6 +38,11 @@ export function firstEpochIn(options: string): number | null {
   return isFirstEpoch(firstEpoch) ? firstEpoch : null;
 }
 
+/** Whether a restore has created the ensemble. @param options as for `firstEpochIn`. */
+export function awaitsRestoreIn(options: string): boolean {
+  return (fromJson(options) as { readonly awaitsRestore?: unknown } | null)?.awaitsRestore === true;
+}
+
 /** What the entry of an adopted ensemble keeps, so that each member can convert its record by itself (PROTOCOL R33). */
 export interface Adoption {
   /** This is above all earlier promises, or 0 if no member has a record. */

@@ -27,6 +27,12 @@ import type {
 import { checkName, invalid, formatArgument, formatNumber } from "../rpc/arguments.ts";
 import { givenNames } from "../rpc/shared-options.ts";
 
+/** The option of a new ensemble or keyspace that only a restore passes. */
+export interface ForRestore {
+  /** It is closed to clients until its first write, which is the mark of the restore. */
+  readonly awaitsRestore?: true | undefined;
+}
+
 /**
  * Checks the argument of `createEnsemble`.
  * @returns the members, or none and `replicas`; the JSON for `EnsembleInfo.options`; and `reuseName` if it is true.
@@ -39,8 +45,8 @@ export function checkNewEnsemble(config: NewEnsemble | NewPlacedEnsemble): {
 } {
   const usage = "a new ensemble takes { members or replicas, firstEpoch?, reuseName? }";
   if (typeof config !== "object" || config === null) throw invalid(usage);
-  const given: Partial<NewEnsemble & NewPlacedEnsemble> = config;
-  const { members, replicas, firstEpoch, reuseName = false, ...others } = given;
+  const given: Partial<NewEnsemble & NewPlacedEnsemble> & ForRestore = config;
+  const { members, replicas, firstEpoch, reuseName = false, awaitsRestore, ...others } = given;
   if (replicas === undefined) checkNames("members", members);
   else if (members === undefined) checkReplicaCount({ replicas });
   else throw invalid("members and replicas exclude each other: name the nodes, or let the cluster choose them");
@@ -50,7 +56,7 @@ export function checkNewEnsemble(config: NewEnsemble | NewPlacedEnsemble): {
     throw invalid(`firstEpoch takes a whole number from 0 to ${maxFirstEpoch}, not ${formatNumber(firstEpoch)}`);
   if (typeof reuseName !== "boolean") throw invalid(`reuseName takes true or false, not ${formatArgument(reuseName)}`);
   const optional = { ...(replicas !== undefined && { replicas }), ...(reuseName && { reuseName }) };
-  return { members: members ?? [], options: JSON.stringify({ firstEpoch }), ...optional };
+  return { members: members ?? [], options: JSON.stringify({ firstEpoch, awaitsRestore }), ...optional };
 }
 
 /**
@@ -59,7 +65,7 @@ export function checkNewEnsemble(config: NewEnsemble | NewPlacedEnsemble): {
  */
 export function checkNewKeyspace(
   name: string,
-  config: NewKeyspace = {},
+  config: NewKeyspace & ForRestore = {},
 ): { shards?: number; replicas: number; options: string; reuseName?: true } {
   checkName("the keyspace", name);
   if (name.length > maxKeyspaceNameLength)
@@ -68,12 +74,20 @@ export function checkNewKeyspace(
   if (parseShard(name) !== undefined) throw invalid(reservedName(name));
   const usage = "ensureKeyspace takes { shards?, replicas?, firstEpoch?, reuseName? }";
   if (typeof config !== "object" || config === null || Array.isArray(config)) throw invalid(usage);
-  const { shards, replicas = defaultShardReplicas, firstEpoch = 0, reuseName = false, ...others } = config;
+  const {
+    shards,
+    replicas = defaultShardReplicas,
+    firstEpoch = 0,
+    reuseName = false,
+    awaitsRestore,
+    ...others
+  } = config;
   const [unknown] = givenNames(others);
   if (unknown !== undefined) throw invalid(`${usage}, not ${formatArgument(unknown)}`);
   if (shards !== undefined && !isShardCount(shards))
     throw invalid(`shards takes a whole number from 1 to ${maxShards}, not ${formatNumber(shards)}`);
-  const { options } = checkNewEnsemble({ replicas, reuseName, ...(firstEpoch !== 0 && { firstEpoch }) });
+  const shard = { replicas, reuseName, awaitsRestore, ...(firstEpoch !== 0 && { firstEpoch }) };
+  const { options } = checkNewEnsemble(shard);
   return { replicas, options, ...(shards !== undefined && { shards }), ...(reuseName && { reuseName }) };
 }
 

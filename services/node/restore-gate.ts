@@ -8,7 +8,14 @@ import type { EnsembleName } from "#protocol/identifiers";
 import type { ClientRequest } from "#protocol/messages";
 import { decodeCommit } from "#protocol/operations/commit";
 import { isWriteOp, operations } from "#protocol/operations/operations";
-import { closingKey, closingPrefix, describeMark, isClosingKey, restorePass } from "../backup/restore-mark.ts";
+import {
+  closingKey,
+  closingPrefix,
+  describeMark,
+  isClosingKey,
+  restorePass,
+  waitingKey,
+} from "../backup/restore-mark.ts";
 import type { Operation } from "../consensus/leader/operation.ts";
 import { invalidArgument, type Result, unavailable } from "../consensus/leader/results.ts";
 import type { PeerObjects } from "../consensus/objects.ts";
@@ -18,10 +25,13 @@ const reserved = invalidArgument(`only a restore may write the key "${closingKey
 export class RestoreGate {
   readonly #ensemble: EnsembleName;
   readonly #objects: PeerObjects;
+  readonly #awaitsRestore: () => boolean;
   /** The marks that the ensemble has or has had. It is nearly always empty, so a request costs no lookup. */
   readonly #candidates = new Set<string>();
 
-  constructor(ensemble: EnsembleName, objects: PeerObjects) {
+  /** @param awaitsRestore says whether a restore has created the ensemble, and has not marked it yet. */
+  constructor(ensemble: EnsembleName, objects: PeerObjects, awaitsRestore: () => boolean) {
+    this.#awaitsRestore = awaitsRestore;
     this.#ensemble = ensemble;
     this.#objects = objects;
   }
@@ -63,7 +73,7 @@ export class RestoreGate {
 
   /** A damaged mark counts, because it may be a live one. */
   #mark(): string | undefined {
-    if (this.#candidates.size === 0) return undefined;
+    if (this.#candidates.size === 0) return this.#awaitsRestore() ? waitingKey : undefined;
     for (const key of this.#candidates) {
       const read = this.#objects.read(key);
       if (read.kind === "found" ? read.object.value !== null : read.kind !== "absent") return key;

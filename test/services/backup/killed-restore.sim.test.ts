@@ -121,6 +121,32 @@ it("after a kill at any message, a guest reads nothing, others read all or nothi
   expect([...seen]).toEqual(expect.arrayContaining([undefined, "saved"]));
 });
 
+it("what a restore creates never serves without its data, wherever the restore is killed", async () => {
+  const shards = [0, 1].flatMap((at) => [
+    head(`k__shard${at}of2`, { keyspace: "k" }),
+    ...entries.filter(({ key }) => shardIn([0, 1], key) === at),
+  ]);
+  const { text } = backupText([head("e"), ...entries, ...shards]);
+  const law = fc.asyncProperty(fc.nat(40), async (count) => {
+    const site = await new Site().begin(0);
+    let left = count;
+    await site.killRestore(text, {}, () => (left -= 1) < 0);
+    const values = async () => [
+      ...(await site.valuesIn(site.app.ensemble("e"))),
+      ...(await site.valuesIn(site.app.keyspace("k"))),
+    ];
+    await site.clock.advance(3000);
+    expect(await values()).not.toContain(undefined);
+    if ((await site.result(site.app.ensembles())).includes("e") && (await values())[0] !== "saved")
+      expect((await site.result(site.app.health())).warnings).toContainEqual(
+        expect.objectContaining({ kind: "restore-unfinished", ensemble: "e" }),
+      );
+    await codeOf(site.restore(text, { continue: true }));
+    expect(new Set(await values())).toEqual(new Set(["saved"]));
+  });
+  await fc.assert(law, { numRuns: 6, examples: [[1], [2], [8]], endOnFailure: true });
+});
+
 it("a restore that is killed between the removals of its marks writes nothing again", async () => {
   const site = await new Site().begin(0);
   // Requests to one node share a frame, so each target gets a node of its own.

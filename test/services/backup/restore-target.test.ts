@@ -152,7 +152,7 @@ describe("the creation of an ensemble", () => {
     const { steps, configs } = creating();
     await targetsOf({ members }).begin(saved("a", false, epoch));
     expect([configs, steps.done]).toEqual([
-      [{ ...config, reuseName: true }],
+      [{ ...config, reuseName: true, awaitsRestore: true }],
       ["create", "read", "mark", "read", "unmark"],
     ]);
   });

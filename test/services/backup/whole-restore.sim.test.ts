@@ -88,3 +88,15 @@ it("a lost shard is left out of a backup, emptied, and restored", async () => {
   await cluster.settled();
   expect((await cluster.result(cluster.commands.keptCopies())).get("n1")).toContain(lost);
 });
+
+it("a restored ensemble without any key stays open, also when its tombstones are gone and its nodes restart", async () => {
+  const cluster = await KeyspaceCluster.of(1);
+  const restore = await save(cluster, { ensembles: ["k"] });
+  await restore({ as: { k: "copy" } });
+  const tombstones = async () => (await cluster.status()).ensembles["copy__shard0of1"].size?.tombstones;
+  await cluster.eventually(async () => (await tombstones()) === 0, 600_000);
+  for (const name of ["n1", "n2", "n3"]) cluster.crash(name);
+  cluster.start();
+  await cluster.settled();
+  expect(await cluster.end(cluster.app.keyspace("copy").get("k"))).toBe("ok");
+});
