@@ -1,12 +1,14 @@
 /** An addition with an id counts once within a day, whether the record or a receipt has the id. */
+import fc from "fast-check";
 import { expect, it } from "vitest";
 import { expiryIn } from "#protocol/operations/expiry";
-import { type Addition, fromJsonBytes } from "#protocol/operations/lock";
+import { type Addition, fromJsonBytes, toJsonBytes } from "#protocol/operations/lock";
 import { Counters, countIn } from "#services/features/locks/counter";
 import { FakeStorage, objectOf } from "#test/services/runtime/fakes";
 import { ManualClock } from "#test/support/manual-clock";
 
 const dayMs = 24 * 3600 * 1000;
+const ballot = { epoch: 2, seq: 0 };
 
 function counting() {
   const [clock, storage] = [new ManualClock(0, 10 * dayMs), new FakeStorage()];
@@ -26,8 +28,9 @@ function counting() {
     },
   });
   let record: Uint8Array | null = null;
+  let seq = 0;
   const add = (once: string, rest = {}) => {
-    const sum = counters.add("c", record, { do: "add", by: 1, once, ...rest });
+    const sum = counters.add("c", record, { do: "add", by: 1, once, ...rest }, { epoch: 1, seq: (seq += 1) });
     if (typeof sum === "string") return sum;
     record = sum.value ?? record;
     return sum.count;
@@ -35,7 +38,8 @@ function counting() {
   const addEach = (ids: string) => ids.split("").map((id) => add(id));
   const endWrites = (isStored: boolean) => writes.splice(0).map((end) => end(isStored)).length;
   const ids = () => (fromJsonBytes(record) as { once: Addition[] }).once.map(([id]) => id).join("");
-  return { clock, storage, counters, repairs, add, addEach, endWrites, ids, total: () => countIn(record) };
+  const replace = (fields: object | null) => void (record = fields && toJsonBytes(fields));
+  return { clock, storage, counters, repairs, add, addEach, endWrites, ids, replace, total: () => countIn(record) };
 }
 
 it("answers a repeated id with its first count for a day", () => {
@@ -60,13 +64,41 @@ it.each([
   }
 });
 
+it("counts each id once in each life of the counter, whatever the clocks show", () => {
+  const offsetMs = fc.constantFrom(-600_000, -1, 0, 0, 1, 600_000);
+  const addition = fc.record({ id: fc.nat(14), leaderMs: offsetMs, clientMs: offsetMs, storesReceipts: fc.boolean() });
+  const lives = fc.array(fc.array(addition, { size: "large", maxLength: 60 }), { minLength: 2, maxLength: 4 });
+  const property = fc.property(lives, (all) => {
+    const { clock, add, endWrites, replace } = counting();
+    for (const additions of all) {
+      const firstCounts = new Map<number, number>();
+      for (const { id, leaderMs, clientMs, storesReceipts } of additions) {
+        clock.wallMs = 10 * dayMs + leaderMs;
+        if (!firstCounts.has(id)) firstCounts.set(id, firstCounts.size + 1);
+        expect(add(`${id}`, { atMs: 10 * dayMs + clientMs })).toBe(firstCounts.get(id));
+        if (storesReceipts) endWrites(true);
+      }
+      replace(null);
+    }
+  });
+  fc.assert(property);
+});
+
+it("keeps the ids when a leader of 0.10.0 has rewritten the record without its life", () => {
+  const { clock, add, addEach, endWrites, replace } = counting();
+  addEach("abcdefghi");
+  endWrites(true);
+  replace({ count: 9, once: [], since: clock.wall() });
+  expect(add("a")).toBe(1);
+});
+
 it("drops an id from the record only when a quorum has its receipt", () => {
   const { clock, add, addEach, endWrites, ids, counters } = counting();
   addEach("abcdefghij");
   expect([endWrites(false), add("k"), ids()]).toEqual([8, 11, "abcdefghijk"]);
   expect([endWrites(true), add("l"), ids()]).toEqual([10, 12, "kl"]);
   expect(addEach("ajk")).toEqual([1, 10, 11]);
-  expect(counters.add("other", null, { do: "add", by: 7, once: "a" })).toMatchObject({ count: 7 });
+  expect(counters.add("other", null, { do: "add", by: 7, once: "a" }, ballot)).toMatchObject({ count: 7 });
   clock.pass(dayMs);
   expect(add("a")).toBe(13);
 });
@@ -117,5 +149,5 @@ it("stays within the safe integers, and writes nothing for 0", () => {
   const { add, counters } = counting();
   add("", { by: Number.MAX_SAFE_INTEGER });
   expect([add(""), add("r", { saved: [] })]).toEqual(["overflow", "overflow"]);
-  expect(counters.add("c", null, { do: "add", by: 0, once: "" })).toEqual({ count: 0, value: null });
+  expect(counters.add("c", null, { do: "add", by: 0, once: "" }, ballot)).toEqual({ count: 0, value: null });
 });
