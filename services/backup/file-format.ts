@@ -11,6 +11,7 @@ import { QuorateError } from "#common/errors";
 import { isStream, openInput } from "#common/input/input-files";
 import { MalformedText, readLines } from "#common/input/lines";
 import type { AccessRules } from "../types/public-types.ts";
+import { isReceiptKey, routedKeyOf } from "#protocol/operations/receipt";
 import { isAuxiliary, type SavedLock } from "#protocol/operations/saved-locks";
 import type { RingTerm } from "#protocol/ring/ring-key";
 import type { Stamp } from "#protocol/ring/ring-stamp";
@@ -79,6 +80,8 @@ export interface EntryLine {
   readonly value: string;
   /** The remaining lifetime at the time of the backup. It is absent if the entry does not expire. */
   readonly ttlMs?: number;
+  /** The line is the receipt of a transaction. It has the key `once/ID`, under which 0.10.0 restores and finds it. */
+  readonly isReceipt?: true;
 }
 
 /** A data line belongs to the ensemble of the last `EnsembleLine` before it. */
@@ -94,9 +97,10 @@ export interface RingLine {
 
 export type BackupLine = EnsembleLine | DataLine | RingLine;
 
-export function entryLine(key: string, bytes: Uint8Array, ttlMs: number | undefined): EntryLine {
+export function entryLine(storedKey: string, bytes: Uint8Array, ttlMs: number | undefined): EntryLine {
   const value = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
-  return { key, value, ...(ttlMs === undefined ? {} : { ttlMs }) };
+  const line = { key: routedKeyOf(storedKey), value, ...(ttlMs === undefined ? {} : { ttlMs }) };
+  return isReceiptKey(storedKey) ? { ...line, isReceipt: true } : line;
 }
 
 /** The size of one write in characters, and of one read in bytes. */

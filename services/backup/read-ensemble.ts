@@ -10,7 +10,6 @@ import { describeKey, isLockKey } from "#protocol/operations/lock";
 import { internalsOf } from "../cluster/client-internals.ts";
 import type { QuorateClient } from "../types/public-types.ts";
 import { savedLockOf } from "#protocol/operations/saved-locks";
-import { userKeyOf } from "#protocol/operations/stored-key";
 import { isInSnapshot, type SnapshotSink } from "../features/watches/client/snapshot.ts";
 import { decodeValue } from "../rpc/values/values.ts";
 import { type BackupLine, type DataLine, type EnsembleLine, entryLine } from "./file-format.ts";
@@ -99,13 +98,12 @@ function readPlacement(
 /** Returns null for a value that a restore could not decode. */
 function dataLine(storedKey: string, stored: Uint8Array): DataLine | null {
   if (isLockKey(storedKey)) return savedLockOf(storedKey, stored);
-  const key = userKeyOf(storedKey);
   const value = valueIn(stored);
   try {
-    decodeValue(value, key, true);
+    decodeValue(value, storedKey, true);
   } catch (error) {
     if (error instanceof QuorateError && error.code === "CORRUPT") return null;
     throw error;
   }
-  return entryLine(key, value, expiryIn(stored)?.ttlMs);
+  return entryLine(storedKey, value, expiryIn(stored)?.ttlMs);
 }

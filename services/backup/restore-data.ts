@@ -48,12 +48,13 @@ export function restoreDataLine(
   });
 }
 
-async function writeEntry(
-  store: EnsembleClient,
-  { key, value: text, ttlMs }: EntryLine,
-  call: CallOptions,
-): Promise<boolean> {
-  const value = decodeValue(Buffer.from(text, "base64"), key);
+async function writeEntry(store: EnsembleClient, line: EntryLine, call: CallOptions): Promise<boolean> {
+  const { key, ttlMs, isReceipt } = line;
+  const value = decodeValue(Buffer.from(line.value, "base64"), key);
+  if (isReceipt === true) {
+    await internalsOf(store).restoreReceipt({ ...line, value }, call);
+    return true;
+  }
   for (;;) {
     try {
       await store.create(key, value, ttlMs === undefined ? call : { ...call, ttlMs });

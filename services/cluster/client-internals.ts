@@ -55,6 +55,11 @@ export interface EnsembleInternals extends StoreInternals {
   readResized(options: CallOptions): Promise<SavedSemaphore[]>;
   /** Writes a counter or a receipt of a backup unless it exists, and returns the count that it has then. */
   restoreCount(line: SavedCounter | SavedReceipt, options: CallOptions): Promise<number>;
+  /** Writes the receipt of a transaction, unless its id has one. @param line has the key `once/ID`. */
+  restoreReceipt(
+    line: { readonly key: string; readonly value: unknown; readonly ttlMs?: number },
+    options: CallOptions,
+  ): Promise<void>;
   /** Gives a semaphore the size that it has in a backup. */
   restoreSize(line: SavedSemaphore, options: CallOptions): Promise<void>;
   /**

@@ -27,7 +27,8 @@ import type { Clock, TimerHandle } from "#protocol/ports";
 import type { RingTerm } from "#protocol/ring/ring-key";
 import { callKindOf, hasEffects, type RingRequest } from "#protocol/ring/ring-messages";
 import type { Settings } from "#protocol/settings";
-import { userKeyOf } from "#protocol/operations/stored-key";
+import { entryKeyOf, isReceiptKey, onceOf } from "#protocol/operations/receipt";
+import { isInternalKey, userKeyOf } from "#protocol/operations/stored-key";
 import { readWatchRequest } from "#protocol/operations/watch";
 import type { Manager } from "../cluster/manager/manager.ts";
 
@@ -121,6 +122,7 @@ export class AccessControl {
     if (rules.length === 0 || access === "session" || access === "none") return null;
     const ensemble = this.#storeOf(request.ensemble);
     if (operations[op].owner === "transactions") return forbiddenInCommit(rules, user, { ensemble, value });
+    if (operations[op].key === "data") return forbiddenKey(rules, user, access, ensemble, key);
     const page = op === "list" ? readListRequest(value) : null;
     const right = page?.clears === true ? "write" : access;
     const forbidden = forbiddenBy(
@@ -132,7 +134,7 @@ export class AccessControl {
     if (forbidden === null || (op === "lock" && readLockCommand(value)?.do === "release")) return null;
     const { start = "", end = "" } = (op === "watch" ? readWatchRequest(value) : page) ?? {};
     // A range that is bounded by an internal key can contain counters, so it needs the right for the whole ensemble, not just for a prefix.
-    if ((start === "" && end === "") || [key, start, end].some(isLockKey)) return forbidden;
+    if ((start === "" && end === "") || [key, start, end].some(isInternalKey)) return forbidden;
     const range = { prefix: userKeyOf(key), start: userKeyOf(start), end: userKeyOf(end) };
     if (coversRange(prefixesOf(rules, user, right, ensemble), range)) return null;
     if (key !== "" || (range.start === "\u0000" && end === "")) return forbidden;
@@ -220,6 +222,20 @@ export class AccessControl {
   }
 }
 
+/** A receipt needs the right to its id, as a counter needs that to its name, or else the right to `once/ID`. */
+function forbiddenKey(
+  rules: readonly AccessRule[],
+  user: string,
+  right: "read" | "write",
+  ensemble: string,
+  key: string,
+): string | null {
+  const lacks = (name: string): string | null => forbiddenBy(rules, user, right, keyScope(ensemble, name));
+  if (!isReceiptKey(key)) return lacks(userKeyOf(key));
+  const reason = lacks(entryKeyOf(key)) === null ? null : lacks(onceOf(key));
+  return reason && `a once id needs the same rights as a key, so begin it with a prefix that you may write; ${reason}`;
+}
+
 /**
  * Returns the reason why the user may not make this commit, or null. Each check needs the right to read its key, and each write the right to write
  * its key (X6). A malformed commit passes here, and the leader refuses it.
@@ -235,7 +251,7 @@ function forbiddenInCommit(
     ["read", checks],
   ] as const)
     for (const { key } of parts) {
-      const forbidden = forbiddenBy(rules, user, right, keyScope(ensemble, userKeyOf(key)));
+      const forbidden = forbiddenKey(rules, user, right, ensemble, key);
       if (forbidden !== null) return forbidden;
     }
   return null;

@@ -9,7 +9,7 @@ import type { EnsembleName } from "#protocol/identifiers";
 import type { ClientRequest } from "#protocol/messages";
 import { decodeCommit } from "#protocol/operations/commit";
 import { describeKey, isLockKey, nameOfLock } from "#protocol/operations/lock";
-import { userKeyOf } from "#protocol/operations/stored-key";
+import { routedKeyOf } from "#protocol/operations/receipt";
 import type { Storage } from "#protocol/ports";
 import type { PeerHost } from "../consensus/peer-host.ts";
 import { shardIn } from "../rpc/tags.ts";
@@ -43,7 +43,7 @@ export class ShardKeys {
   }
 
   #check({ id, ensemble }: PeerHost, shards: readonly EnsembleName[], key: string): string | null {
-    const owner = shardIn(shards, isLockKey(key) ? nameOfLock(key) : userKeyOf(key));
+    const owner = shardIn(shards, isLockKey(key) ? nameOfLock(key) : routedKeyOf(key));
     if (owner === ensemble || this.#has(id, key)) return null;
     return `${describeKey(key)} belongs to the shard ${owner}: nothing was written. Use the keyspace instead of ${ensemble}`;
   }

@@ -10,7 +10,7 @@ import { nodeOf } from "#protocol/identifiers";
 import { type SavedLock, savedLockOf } from "#protocol/operations/saved-locks";
 import { isLockKey } from "#protocol/operations/lock";
 import { isDeletedEnsemble, isRemovedMember, parseLabel, storedKnowledge } from "#protocol/cluster/obsolete-copy";
-import { storedKey, userKeyOf } from "#protocol/operations/stored-key";
+import { storedKey } from "#protocol/operations/stored-key";
 import { compareVersions } from "#protocol/operations/watch";
 import { convertManager } from "../format-2/convert.ts";
 import { findObjects } from "../leveldb/open.ts";
@@ -32,6 +32,7 @@ export type DumpItem =
       readonly replicas?: number;
       readonly keyspace?: string | null;
     }
+  /** An entry or the receipt of a transaction, with its key in the stored form. */
   | { readonly key: string; readonly value: Uint8Array; readonly ttlMs?: number }
   | SavedLock
   /** A key that is left out. `damaged` has the form of `Finding.where`. */
@@ -181,8 +182,8 @@ function* userDataIn(key: string, value: Uint8Array, reading: number): Generator
   const ageMs = Math.max(0, reading - (expiry?.stamp ?? reading));
   const ttlMs = Math.max(1, (expiry?.ttlMs ?? 0) - ageMs);
   if (!isLockKey(key)) {
-    if (expiry === null) yield { key: userKeyOf(key), value };
-    else if (expiry.session === "") yield { key: userKeyOf(key), value: valueIn(value), ttlMs };
+    if (expiry === null) yield { key, value };
+    else if (expiry.session === "") yield { key, value: valueIn(value), ttlMs };
   } else {
     const saved = savedLockOf(key, value, expiry === null ? undefined : ttlMs);
     if (saved !== null) yield saved;

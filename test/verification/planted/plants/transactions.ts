@@ -49,7 +49,7 @@ const once = "services/features/transactions/client/once.ts";
 const x10Receipt: Plant = {
   name: "X10 receipt",
   what: "a transaction with once reads its receipt outside of its commit",
-  edits: [[once, "await tx.get(key);", "await ran(store.settle(key, rest()));"]],
+  edits: [[once, "await current.getStored(key);", 'await ran(read("settle"));']],
   run: bank(2),
   // Slow disks make the payers overlap.
   script: (script) =>

@@ -49,10 +49,24 @@ it("a repeat returns the result although its guard is lost", async () => {
   expect(await codeOf(store.transaction(pay("guarded"), { once: "other", guard }))).toBe("LOCK_LOST");
 });
 
-it("refuses a bad id, and a key that holds something else", async () => {
+it.each(["the leader", "the client"])(
+  "a repeat returns the result if %s finds its guard lost during the work",
+  async (who) => {
+    const [store, other] = [await storeOf(cluster(), "once"), await storeOf(cluster(), "once")];
+    const session = await store.session();
+    const guard = await store.acquire(who, { session });
+    const work = async (tx: Transaction) => {
+      await other.transaction(pay(who), { once: who });
+      await (who === "the client" ? session.end() : guard.release());
+      return pay(who)(tx);
+    };
+    expect(await store.transaction(work, { once: who, guard })).toEqual({ total: 1 });
+  },
+);
+
+it("refuses a bad id", async () => {
   const store = await storeOf(cluster(), "once");
-  await store.put("once/taken", { result: 1, of: "the user" });
-  for (const once of ["", "x".repeat(257), 5 as never, "taken"])
+  for (const once of ["", "x".repeat(257), 5 as never, "\ud800"])
     expect(await codeOf(store.transaction(never, { once }))).toBe("INVALID_ARGUMENT");
   expect(await store.transaction(() => 1, { once: "€".repeat(256) })).toBe(1);
 });
