@@ -2,6 +2,11 @@
 import type { QuorateError } from "#common/errors";
 import { invalid } from "./arguments.ts";
 
+/** Whether these are the element, the index and the array that `map` and `forEach` pass to their callback. */
+export function isMapped([element, index, array]: readonly unknown[]): boolean {
+  return Array.isArray(array) && Number.isInteger(index) && array[index as number] === element;
+}
+
 /**
  * Returns the error for a call with too many arguments, or null.
  * @param parameters are the names of the call's parameters.
@@ -9,13 +14,9 @@ import { invalid } from "./arguments.ts";
 export function surplusIn(call: string, parameters: readonly string[], args: readonly unknown[]): QuorateError | null {
   if (args.length <= parameters.length) return null;
   if (args.slice(parameters.length).every((argument) => argument === undefined)) return null;
-  // `names.map(store.counter)` also passes the index and the array, and `Array.from(keys, tx.get)` the index. After a
-  // name, a number alone could be meant as a count or a time.
-  const [element, index, array] = args;
-  const isIndex =
-    Number.isInteger(index) &&
-    (Array.isArray(array) ? array[index as number] === element : parameters[0] === "key" && array === undefined);
-  if (parameters.length === 1 && isIndex) return null;
+  // `Array.from(keys, tx.get)` passes only the index. After a name, a number alone could be meant as a count or a time.
+  const isIndex = parameters[0] === "key" && Number.isInteger(args[1]) && args[2] === undefined;
+  if (parameters.length === 1 && (isIndex || isMapped(args))) return null;
   const remedy = parameters.includes("options")
     ? "pass all options in one object"
     : "remove them, or pass options to the call that waits, such as acquire(), add(), commit() or list()";

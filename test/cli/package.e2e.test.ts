@@ -119,7 +119,19 @@ it("quorate/testing refuses to start on timers that were fake when it was loaded
 it("a CommonJS project has the types of every entry", async () => {
   const imports = entries.map((entry, n) => `export * as entry${n} from "${entry}";`);
   const wrong = 'import { connect } from "quorate";\n// @ts-expect-error\nvoid connect({ cluster: 1 });';
-  writeFileSync(join(project, "types.cts"), [...imports, wrong].join("\n"));
+  const withoutValues = `export async function read(store: import("quorate").Keyspace<{ n: number }>, values: boolean) {
+    for await (const { value } of store.list({}, { limit: 1 })) value.n;
+    for await (const event of store.watch({}, { values: true })) if (event.type === "put") event.entry.value.n;
+    for await (const { value } of store.list({}, { values: undefined })) value.n;
+    const wrapped: typeof store = { ...store, list: (selector, options) => store.list(selector, options) };
+    // @ts-expect-error
+    for await (const { value } of wrapped.list({}, { values: false })) value.n;
+    // @ts-expect-error
+    for await (const { value } of store.list({}, { values })) value.n;
+    // @ts-expect-error
+    for await (const event of store.watch({}, { values: false })) if (event.type === "put") event.entry.value.n;
+  }`;
+  writeFileSync(join(project, "types.cts"), [...imports, wrong, withoutValues].join("\n"));
   const tsc = join(root, "node_modules/typescript/bin/tsc");
   expect(await node(tsc, "--noEmit", "--module", "node16", "--types", "node", "types.cts")).toBe("");
   // The resolution `node10` of TypeScript 5 does not read "exports".

@@ -23,7 +23,7 @@ export function openTickets(store: EnsembleClient<Seat>, bank: Bank) {
       async (tx) => {
         const hold = await tx.get(`seats/${seat}`);
         if (hold?.value.order !== id) return false;
-        tx.put(hold.key, { ...hold.value, isSold: true }, { ttlMs: undefined });
+        tx.put(hold.key, { ...hold.value, isSold: true }, { keepTtl: false });
         return true;
       },
       { once: `sell/${id}` },

@@ -234,7 +234,7 @@ export class Teller {
 }
 
 function lifetimeOf({ ttlMs }: Intent): EntryOptions {
-  return { ttlMs };
+  return { ttlMs, keepTtl: false };
 }
 
 function addWrites<T extends Pick<Transaction<string>, "put" | "delete">>(target: T, intent: Intent): T {

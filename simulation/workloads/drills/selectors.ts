@@ -95,7 +95,11 @@ export async function checkList(attempt: Attempt, selection: Selection, model: M
   const wanted = [...partOf(model, selection).values()];
   const limit = 1 + Math.floor(wanted.length / random.between(1, 3));
   const options = { limit, reverse: random.chance(0.5), values: random.chance(0.7) };
-  const rowOf = ({ key, version, value }: Entry<string>): unknown => [key, version, options.values && value];
+  const rowOf = ({ key, version, value }: Entry<string | undefined>): unknown => [
+    key,
+    version,
+    options.values && value,
+  ];
   if (options.reverse) wanted.reverse();
   let cursor: string | undefined;
   for (let at = 0; at <= wanted.length; at += limit) {

@@ -107,6 +107,45 @@ it("takes the index and the array of `map` and `forEach`, and a trailing undefin
   expect(await store.get("gone")).toBeUndefined();
 });
 
+it("takes them in place of the options of a call on one key, and never for a value", async () => {
+  const store = await storeOf(cluster(), "demo");
+  const keys = ["mapped", "absent"];
+  await store.put("mapped", 1);
+  expect(await Promise.all(keys.map(store.get as never))).toMatchObject([{ value: 1 }, undefined]);
+  await Promise.all(keys.map(store.delete as never));
+  for (const call of [store.put, store.touch])
+    expect(await codeOf(Promise.all(keys.map(call as never)))).toBe("INVALID_ARGUMENT");
+  expect(await store.getMany(keys)).toEqual([undefined, undefined]);
+});
+
+it("names the remedy for a misplaced signal, promise or ttlMs", async () => {
+  const store = await storeOf(cluster(), "demo");
+  const lifetime = { ttlMs: 5000 } as never;
+  await expect(store.get("k", new AbortController().signal as never)).rejects.toThrow("write { signal }");
+  await expect(store.put("k", 1, Promise.resolve({}) as never)).rejects.toThrow("await it");
+  await expect(store.lock("job", lifetime, work)).rejects.toThrow("session({ ttlMs })");
+  await expect(store.semaphore("gpu", 2).acquire(lifetime)).rejects.toThrow("session({ ttlMs })");
+  await expect(store.election("boss").campaign(lifetime)).rejects.toThrow("session({ ttlMs })");
+});
+
+it("safeDelete needs both its version and its guard", async () => {
+  const store = await storeOf(cluster(), "demo");
+  const guard = await store.acquire("cleanup");
+  const [stale, first, second] = [await store.put("a", 0), await store.put("a", 1), await store.put("b", 1)];
+  expect(await codeOf(store.safeDelete("a", stale.version, { guard }))).toBe("PRECONDITION_FAILED");
+  await store.safeDelete("a", first.version, { guard });
+  await guard.release();
+  expect(await codeOf(store.safeDelete("b", second.version, { guard }))).toBe("LOCK_LOST");
+  expect(await store.getMany(["a", "b"])).toEqual([undefined, second]);
+});
+
+it("takes a field of a selector that is undefined for omitted, unless that would select all keys", async () => {
+  const store = await storeOf(cluster(), "demo");
+  const entry = await store.put("selected", 1);
+  expect(await store.list({ prefix: "selected", start: undefined }).toArray()).toEqual([entry]);
+  expect(await codeOf(() => store.list({ prefix: undefined }))).toBe("INVALID_ARGUMENT");
+});
+
 describe("every write refuses", () => {
   const misleading = [
     ["guard: undefined", { guard: undefined }],

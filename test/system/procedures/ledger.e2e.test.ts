@@ -48,7 +48,7 @@ it.each<[string, Kind, Plant, string]>([
   [
     "a lost TTL",
     "ttls",
-    (store) => store.modify("ledger/ttl/stock-10", same, { ttlMs: undefined }),
+    (store) => store.modify("ledger/ttl/stock-10", same, { keepTtl: false }),
     "expires in Infinity",
   ],
   ["a shortened TTL", "ttls", (store) => store.touch("ledger/ttl/stock-10", ledgerTtlMs / 2), "expires in"],

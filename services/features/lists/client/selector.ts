@@ -3,6 +3,7 @@ import { compareKeys, keyAfter } from "#protocol/operations/key-order";
 import type { Selector } from "../../../types/public-types.ts";
 import { firstUserKey, isEscapedKey, storedKey } from "#protocol/operations/stored-key";
 import { checkKey, formatArgument, invalid } from "../../../rpc/arguments.ts";
+import { givenNames } from "../../../rpc/shared-options.ts";
 
 /** The stored keys that begin with `prefix`, from `start` (inclusive) to `end` (exclusive). An empty string means no bound. */
 export interface Range {
@@ -22,7 +23,7 @@ export function rangeOf(selector: Selector = {}): Range {
     start = "",
     end = "",
   } = selector as Partial<Record<"key" | "prefix" | "start" | "end", string>>;
-  const names = Object.keys(selector);
+  const names = givenNames(selector);
   const isOne =
     (names.length === 1 && (names[0] === "key" || names[0] === "prefix")) ||
     names.every((name) => ["start", "end"].includes(name));
@@ -30,10 +31,10 @@ export function rangeOf(selector: Selector = {}): Range {
     throw invalid(
       `a selector is { key }, { prefix } or { start, end }, not ${formatArgument(names.join(", "))}; options are the second argument`,
     );
-  if (("key" in selector && typeof key !== "string") || ("prefix" in selector && selector.prefix === undefined))
+  if (names.length === 0 && ("key" in selector || "prefix" in selector))
     throw invalid('the key or prefix of the selector is missing; { prefix: "" } selects all keys');
-  for (const text of [key ?? prefix, start, end])
-    if (text !== "" || key !== undefined) checkKey(text === "" ? (key ?? "k") : text);
+  if (key !== undefined) checkKey(key);
+  for (const text of [prefix, start, end]) if (text !== "") checkKey(text);
   if (end !== "" && compareKeys(start, end) > 0)
     throw invalid(`the range is reversed: it begins at ${formatArgument(start)} and ends at ${formatArgument(end)}`);
   if (key !== undefined) return { prefix: storedKey(key), start: "", end: keyAfter(storedKey(key)) };

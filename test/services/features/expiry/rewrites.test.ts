@@ -49,14 +49,17 @@ describe.each(["ensemble", "keyspace"] as const)("in an %s", (kind) => {
       { keepTtl: true },
       { keepTtl: true, ttlMs: 3 * hour },
       { ttlMs: 5 * hour },
+      { ttlMs: 5 * hour + 0.4 },
+      { keepTtl: false },
       { ttlMs: undefined },
+      { ttlMs: undefined, keepTtl: undefined, session: undefined } as Lifetime,
     );
     const steps = fc.array(fc.tuple(fc.constantFrom(...Object.keys(ways)), lifetimes), { minLength: 1, maxLength: 6 });
     const law = fc.asyncProperty(steps, async (drawn) => {
       const key = newKey();
       let hours: number | undefined = hoursOf(await store.put(key, 0, { ttlMs: hour }));
       for (const [way, options] of drawn) {
-        const isRefused = way in choosing && options === undefined && hours !== undefined;
+        const isRefused = way in choosing && JSON.stringify(options ?? {}) === "{}" && hours !== undefined;
         const result = await ways[way]!(store, key, options).catch((error: Error) => error.message);
         if (!isRefused)
           hours = (options?.keepTtl === true ? hours : undefined) ?? hoursOf({ expiresInMs: options?.ttlMs as number });
@@ -138,7 +141,7 @@ it("a transaction sees the expiry that its own write keeps, and must choose agai
 it("keepTtl keeps the expiry that an earlier write of the transaction has chosen", async () => {
   const store = (await cluster.connect()).ensemble<number>("test");
   const [keep, keepOr] = [{ keepTtl: true }, (hours: number) => ({ keepTtl: true, ttlMs: hours * hour })];
-  const writes = ["delete", { ttlMs: undefined }, { ttlMs: 2 * hour }, keep, keepOr(3)] as const;
+  const writes = ["delete", { keepTtl: false }, { ttlMs: 2 * hour }, keep, keepOr(3)] as const;
   const cases = [undefined, hour].flatMap((ttlMs) =>
     writes.flatMap((first) => [keep, keepOr(4)].map((second) => ({ ttlMs, first, second }))),
   );
@@ -162,20 +165,31 @@ it("keepTtl does not hide an earlier write of the transaction that has chosen no
   const rewriting = store.transaction(async (tx) => {
     await tx.get(key);
     tx.put(key, 1);
-    tx.put(key, 2, { keepTtl: true });
+    tx.put(key, 2, { keepTtl: true, ttlMs: undefined });
   });
   expect(await codeOf(rewriting)).toBe("INVALID_ARGUMENT");
 });
 
-it.each(["modify", "transaction"])("in %s, session: undefined removes a session, but no TTL", async (way) => {
-  const [store, timed, owned] = [(await cluster.connect()).ensemble<number>("test"), newKey(), newKey()];
+it.each(["modify", "transaction"])("in %s, keepTtl: false removes a session, and undefined does not", async (way) => {
+  const [store, key] = [(await cluster.connect()).ensemble<number>("test"), newKey()];
   const session = await store.session({ ttlMs: hour });
-  await Promise.all([store.put(timed, 0, { ttlMs: hour }), store.put(owned, 0, { session })]);
-  const rewrite = (key: string) => codeOf(choosing[way]!(store, key, { session: undefined } as Lifetime));
-  expect([await rewrite(timed), await rewrite(owned)]).toEqual(["INVALID_ARGUMENT", "ok"]);
-  expect(await codeOf(store.modifyWith(timed, "next", {}, { session: undefined } as Lifetime))).toBe(
-    "INVALID_ARGUMENT",
-  );
+  await store.put(key, 0, { session });
+  expect(await codeOf(choosing[way]!(store, key, { session: undefined } as Lifetime))).toBe("INVALID_ARGUMENT");
+  await choosing[way]!(store, key, { keepTtl: false });
+  await session.end();
+  expect((await store.get(key))?.value).toBe(1);
+});
+
+it("every ttlMs with a fraction is rounded up", async () => {
+  const [store, key] = [(await cluster.connect()).ensemble<number>("test"), newKey()];
+  const ttlMs = hour + 0.4;
+  expect((await store.put(key, 0, { ttlMs })).expiresInMs).toBe(hour + 1);
+  await store.touch(key, 2 * ttlMs);
+  expect(hoursOf(await store.get(key))).toBe(2);
+  expect(await store.counter(key).add(1, { ttlMs })).toBe(1);
+  await (await store.session({ ttlMs })).end();
+  for (const bad of [0, -0.5, NaN, Infinity, "5"])
+    expect(await codeOf(store.put(key, 0, { ttlMs: bad as number }))).toBe("INVALID_ARGUMENT");
 });
 
 it("the expiresInMs of a transaction's entry can be printed and assigned", async () => {
