@@ -3,7 +3,7 @@ import { checkSerializable, type KeyValues } from "../../checkers/serializabilit
 import type { Cluster, SimulatedClient } from "../../cluster.ts";
 import { streamOf, type SeededRandom } from "../../random.ts";
 import { Auditor } from "./auditor.ts";
-import { codeOf, pause } from "../stage.ts";
+import { codeOf, pause, skewWall } from "../stage.ts";
 import { bankKeys, Books } from "./books.ts";
 import { pay } from "./payer.ts";
 import { Teller } from "./teller.ts";
@@ -42,6 +42,7 @@ class Bank implements Workload {
     this.#books = new Books(cluster);
     this.#tellers = Array.from({ length: options.tellers }, (_, index) => {
       const client = cluster.client(`t${index + 1}`);
+      skewWall(client, options.seed);
       return { client, teller: new Teller(client, this.#books, this.#random(client.name)) };
     });
     this.#auditorClient = cluster.client("auditor");
@@ -63,6 +64,7 @@ class Bank implements Workload {
       });
     for (const name of ["payer1", "payer2"]) {
       const client = this.#cluster.client(name);
+      skewWall(client, this.#options.seed);
       this.#books.run(client, () => pay(client, this.#books, this.#random(name), untilMs));
     }
     this.#books.run(this.#auditorClient, () => this.#auditor.audit(untilMs));

@@ -7,10 +7,11 @@ import { allFaultKinds, type Fault } from "../../faults.ts";
 import type { SeededRandom } from "../../random.ts";
 import { planApplicationFaults } from "../draws.ts";
 import { Fleet } from "../fleet.ts";
-import { codeOf, count, pause, type Stage } from "../stage.ts";
+import { codeOf, count, pause, skewWall, type Stage } from "../stage.ts";
 import type { Workload, WorkloadKind } from "../workload.ts";
 import type { Add } from "./additions.ts";
 import { setRules, startGuest } from "./guest.ts";
+import { reuseCounters } from "./lives.ts";
 import { Permits } from "./permits.ts";
 import { lockName, lockTtlMs } from "./turns.ts";
 
@@ -33,6 +34,8 @@ class Locks implements Workload {
     this.#stage = stage;
     this.#permits = new Permits(stage, this.counts);
     const main = async (client: SimulatedClient, random: SeededRandom): Promise<void> => {
+      skewWall(client, stage.seed);
+      stage.run(client, () => reuseCounters(stage, client, stage.random(`lives/${client.name}`), this.counts));
       stage.run(client, () => this.#share(client, stage.random(`shares/${client.name}`)));
       for (; ; await pause(client, 20 + random.below(600))) await this.#takeTurn(client, random).catch(codeOf);
     };
