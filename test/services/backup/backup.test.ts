@@ -51,7 +51,7 @@ it("saves all entries and counters, and the ring once it has a key, but no locks
   const heads = ["a", "b"].map((ensemble) => ({ ensemble, members: ["n1"], replicas: 1, epoch: expect.any(Number) }));
   const lines = [
     heads[0],
-    { counter: "c", count: 4, since: expect.any(Number) },
+    { counter: "c", count: 4, life: expect.any(String), since: expect.any(Number) },
     entry("k", 1),
     entry("t", 2, { ttlMs: expect.any(Number) }),
     heads[1],

@@ -121,7 +121,7 @@ it("adds nothing while a receipt is damaged, and has it repaired", () => {
   expect([add("a"), repairs, total()]).toEqual(["damaged", [receipt], 10]);
 });
 
-it("adds a restored total once for ever, with its recent ids", () => {
+it("restores only a counter that does not exist, with its recent ids", () => {
   const { clock, add, total, ids } = counting();
   const restore = {
     by: 100,
@@ -130,9 +130,9 @@ it("adds a restored total once for ever, with its recent ids", () => {
       ["y", 99, clock.wall()],
     ],
   };
-  expect([add("a"), add("a", restore), add("r", restore), ids(), add("y")]).toEqual([1, 1, 101, "ya", 99]);
+  expect([add("r", restore), add("a"), add("r", restore), ids(), add("y")]).toEqual([100, 101, 101, "ya", 99]);
   clock.pass(2 * dayMs);
-  expect([add(""), add("again", restore), total()]).toEqual([102, 101, 102]);
+  expect([add(""), add("again", restore), total()]).toEqual([102, 102, 102]);
 });
 
 it("gives a restored receipt the rest of its day", () => {
@@ -148,6 +148,6 @@ it("gives a restored receipt the rest of its day", () => {
 it("stays within the safe integers, and writes nothing for 0", () => {
   const { add, counters } = counting();
   add("", { by: Number.MAX_SAFE_INTEGER });
-  expect([add(""), add("r", { saved: [] })]).toEqual(["overflow", "overflow"]);
+  expect(add("")).toBe("overflow");
   expect(counters.add("c", null, { do: "add", by: 0, once: "" }, ballot)).toEqual({ count: 0, value: null });
 });
