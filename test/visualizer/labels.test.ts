@@ -4,7 +4,8 @@ import { assign, createMachine, raise, spawnChild } from "xstate";
 import { drawWithLinks } from "#api/inspection/draw-machine";
 import { childLinks } from "#cli/charts/child-links";
 import { isChartList } from "#visualizer/application/application-frames";
-import { chartDefinition } from "#visualizer/chart/definition";
+import { releasedCharts } from "#visualizer/released-charts/releases";
+import { type ChartDefinition, chartDefinition } from "#visualizer/chart/definition";
 import type { ChartView } from "#visualizer/chart/drawing";
 import { layoutChart } from "#visualizer/chart/layout";
 import { chartMermaid } from "#visualizer/chart/mermaid";
@@ -142,8 +143,17 @@ describe("a drawing", () => {
     expect(partsOf(dialog, wholeView).edges.find(({ id }) => id === "busy->editing")?.kind).toBe("back");
   });
 
-  it("needs no field that released inspectors refuse", () => {
-    expect(isChartList([{ name: "dialog", definition: dialog }])).toBe(true);
+  it("has only the fields of a released chart, because the inspector of 0.10.0 refuses others", async () => {
+    const fieldsOf = (chart: ChartDefinition): Set<string>[] =>
+      [[chart], chart.states, chart.transitions].map((parts) => new Set(parts.flatMap((one) => Object.keys(one))));
+    const [released] = await releasedCharts();
+    expect(fieldsOf(dialog)).toEqual(fieldsOf(released!.machines[0]!.definition));
+  });
+
+  it("is accepted with the further fields of a later release, but not without one of its own", () => {
+    const later = { ...dialog, more: 1, states: dialog.states.map((state) => ({ ...state, more: 1 })) };
+    expect(isChartList([{ name: "dialog", definition: later, more: 1 }])).toBe(true);
+    expect(isChartList([{ name: "dialog", definition: { ...later, id: undefined } }])).toBe(false);
   });
 
   it("says else only after a guarded branch", () => {

@@ -42,6 +42,9 @@ it(
   "Roll back after finalize, through a backup: nothing is lost",
   procedure(upgrading, "Roll back through a backup", async (site, blocks) => {
     await writeSingleCopies(site, "second");
+    const [stop, install, start = ""] = commandsOf(upgrading, "Roll back")[0]!.lines;
+    await site.runLines([stop!, install!, start, "# Wait until n1 exits with CONFIG."]);
+    await site.runLines(["# Install the new version.", start, '# Wait for "n1 ready".']);
     await site.run(...blocks);
     expectNodesOf(site, site.oldBuild);
     await expectSingleCopies(site, "second");
