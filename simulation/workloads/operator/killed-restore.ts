@@ -37,14 +37,15 @@ export async function killRestore(stage: Stage, waits: Waits, file: CheckedBacku
     yield* file.lines();
     enter("finishing");
   }
-  const saved = await keysIn(file);
+  const saved = new Map([...(await keysIn(file))].filter(([name]) => plan.only?.includes(name) ?? true));
   enter("preparing");
   process.clock.enter(() => void restore(process, { ...file, lines }, plan).then(end, end));
   await waits.until("the restore is killed", () => state.isOver);
   await waits.pass(inFlightMs);
 
   const { phase } = state;
-  if (phase !== "preparing")
+  // The clients of a lost shard keep running, and may delete keys as soon as it opens.
+  if (plan.only === undefined || phase !== "finishing")
     await listAll(stage, waits, cluster.client(`reader-${losses}`, 1000), saved, (ensemble, found) => {
       // An ensemble that is not restored has gone on since the backup.
       if (plan.only?.includes(ensemble) === false) return;
