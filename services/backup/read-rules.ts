@@ -1,10 +1,11 @@
 /** Reads what a backup records of the access rules: the rules themselves, or only that its data was protected. */
 import { QuorateError } from "#common/errors";
+import { internalsOf } from "../cluster/client-internals.ts";
 import type { BackupOptions, QuorateClient } from "../types/public-types.ts";
 import { isRetryable } from "../rpc/call-errors.ts";
 import type { BackupScope } from "./file-format.ts";
 import type { Gaps } from "./gaps.ts";
-import { type Job, repeat } from "./job.ts";
+import { type Job, repeat, step } from "./job.ts";
 
 /** A backup that saves no rules waits only this long to learn whether there are any, so it does not depend on `root`. */
 const probeTimeoutMs = 10_000;
@@ -27,6 +28,8 @@ export async function readRules(
     return Object.keys(rules).length > 0 ? { isProtected: true } : {};
   } catch (cause) {
     if (!(cause instanceof QuorateError) || job.signal?.aborted === true) throw cause;
+    if (cause.code === "FORBIDDEN" && (await step(job, (call) => internalsOf(client.admin).isOpen(call))))
+      return isSaved ? { access: {} } : {};
     if (!isSaved) return { isProtected: true };
     if (skipUnavailable === true && isRetryable(cause)) {
       gaps.add("the backup lacks the cluster's access rules, which were unavailable");

@@ -74,6 +74,8 @@ export interface AdminInternals {
   accept(ensemble: EnsembleName, options?: CallOptions): Promise<void>;
   setPaused(isPaused: boolean, options?: CallOptions): Promise<void>;
   plan(options?: CallOptions): Promise<ClusterPlan>;
+  /** Whether the nodes that answer say that there are no access rules. Unlike `access`, this needs no operator. */
+  isOpen(options?: CallOptions): Promise<boolean>;
   /** Resolves when every node has an access rule on its disk, unless the cluster has none. */
   confirmClosed(options?: CallOptions): Promise<void>;
   /** Returns the highest epoch that the nodes know of an ensemble or a keyspace, also of a deleted one. */

@@ -133,7 +133,7 @@ const maxRightsLength = maxOptionsLength - 200;
 export function checkRights(rights: UserRights | null): Rights | null {
   if (rights === null) return null;
   if (typeof rights !== "object" || Array.isArray(rights)) throw invalid("setAccess takes { read, write }, or null");
-  const unknown = Object.keys(rights).find((name) => name !== "read" && name !== "write");
+  const unknown = givenNames(rights).find((name) => name !== "read" && name !== "write");
   if (unknown !== undefined) throw invalid(`the rights of a user are read and write, not ${formatArgument(unknown)}`);
   const scopes = (what: string, patterns: unknown): string[] => {
     if (patterns === undefined) return [];

@@ -95,6 +95,7 @@ describe("access rules", () => {
 
   it.each(["FORBIDDEN", "UNAVAILABLE"] as const)("that cannot be read, with %s, count as rules", async (code) => {
     vi.spyOn(client.admin, "access").mockRejectedValue(new QuorateError(code, "fails"));
+    vi.spyOn(internalsOf(client.admin), "isOpen").mockResolvedValue(false);
     const ask = (plan: Partial<BackupPlan>) => run({ ring: false, ...plan }, { clock: jumpingClock() });
     await expect(ask({})).rejects.toMatchObject({ code, message: expect.stringMatching(/add <noAccess>$/) });
     for (const plan of [{ access: false }, { ensembles: ["a"] }])

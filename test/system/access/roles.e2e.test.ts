@@ -2,10 +2,12 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PassThrough, Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import { connect as connectNats, errors, type NatsConnection } from "@nats-io/transport-node";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { natsConfig } from "#cli/commands/nats-config";
-import { connect, type QuorateClient, type QuorateNode, startNode } from "#api/quorate";
+import { type BackupOptions, connect, type QuorateClient, type QuorateNode, startNode } from "#api/quorate";
 import { systemClock, systemRandom } from "#api/wiring/system-ports";
 import type { Message } from "#protocol/messages";
 import { startTestNats, type TestNats } from "#test/support/nats-server";
@@ -60,6 +62,22 @@ afterAll(async () => {
   await Promise.all(nodes.map((node) => node.stop()));
   await nats.stop();
   await rm(directory, { recursive: true, force: true });
+});
+
+it("a client that is no operator backs up a cluster without rules, and marks its data as protected only with rules", async () => {
+  const save = async (options: BackupOptions): Promise<Readable> => {
+    const file = new PassThrough();
+    return Readable.from([(await Promise.all([as("app").backup(file, options), buffer(file)]))[1]]);
+  };
+  const { admin, restore } = as("ops");
+  await restore(await save({}), { as: { accounts: "whole" } });
+  await restore(await save({ ensembles: ["accounts"] }), { as: { accounts: "named" } });
+  await admin.setAccess("app", { read: ["*"] });
+  await expect(save({})).rejects.toThrow("the access rules cannot be read");
+  const guarded = await save({ ensembles: ["accounts"] });
+  await admin.openAccess();
+  await expect(restore(guarded, { as: { accounts: "guarded" } })).rejects.toMatchObject({ code: "CONFIG" });
+  for (const name of ["whole", "named"]) await admin.deleteEnsemble(name);
 });
 
 describe.each(["app", "ops"] as const)("the user %s", (user) => {

@@ -141,4 +141,5 @@ it("a node that was removed before the first rule reads nothing from the others 
 it("rights under another name than read and write are refused", async () => {
   const { ops, cluster } = await secured(null);
   expect(await codeOf(cluster, ops.admin.setAccess("ann", { writes: ["*"] } as object))).toBe("INVALID_ARGUMENT");
+  expect(await codeOf(cluster, ops.admin.setAccess("ann", { ...all, other: undefined } as object))).toBe("ok");
 });
