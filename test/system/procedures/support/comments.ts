@@ -14,7 +14,9 @@ export interface Controls {
   install(version: string): void;
   startClients(): Promise<void>;
   newestServer(): Job;
+  readonly servers: readonly Job[];
   stopOldServer(): Promise<void>;
+  useLoginsOf(file: string): void;
 }
 
 /** @param found the groups of the pattern. @param before the lines of the block above the comment. */
@@ -72,6 +74,14 @@ const meanings: readonly (readonly [RegExp, Action])[] = [
   [
     /^Wait until the new server logs "([\w ]+)"\.$/,
     (site, [text = ""]) => printed(site.newestServer(), new RegExp(text)),
+  ],
+  [
+    /^Wait until each of the three servers logs "([\w ]+)"\.$/,
+    (site, [text = ""]) => Promise.all(site.servers.slice(-3).map((server) => printed(server, new RegExp(text)))),
+  ],
+  [
+    /^Set NATS_USER and NATS_PASSWORD from (\S+): nodes for the nodes, and ops for other commands\.$/,
+    (site, [file = ""]) => site.useLoginsOf(file),
   ],
   [/^Stop the old server\.$/, (site) => site.stopOldServer()],
 ];

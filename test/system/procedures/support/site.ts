@@ -2,7 +2,7 @@
  * The machines of the pages' cluster `shop`, as processes on loopback, and the operator who follows the printed blocks on them. A line starts as
  * soon as the one before has ended, and none is repeated. Lines run as printed, except that ports are free ones and nodes get the build's settings.
  */
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "#test/support/ports";
 import { asKeyspaces } from "#test/support/on-keyspace";
@@ -24,6 +24,8 @@ export class Site implements Controls {
   hasKeyspace = false;
   #installed = thisBuild;
   #natsUrl = "";
+  /** The configuration of the NATS servers, if they have users. */
+  #natsConfig: string | undefined;
   readonly #ports = new Map<string, number>();
   readonly #nodes = new Map<string, Job>();
   readonly #servers: Job[] = [];
@@ -32,6 +34,20 @@ export class Site implements Controls {
 
   get natsUrl(): string {
     return this.#natsUrl;
+  }
+
+  get servers(): readonly Job[] {
+    return this.#servers;
+  }
+
+  useLoginsOf(file: string): void {
+    this.#natsConfig = readFileSync(this.path(file), "utf8");
+  }
+
+  /** Returns the option `nats` for a user, which is empty while the servers have no users. */
+  loginOf(user: string): { user?: string; pass?: string } {
+    const pass = new RegExp(`user: "${user}", password: "(.+?)"`).exec(this.#natsConfig ?? "")?.[1];
+    return pass === undefined ? {} : { user, pass };
   }
 
   /** Starts the NATS server that the page presumes, with a port for routes, and runs the block that names it. */
@@ -76,7 +92,9 @@ export class Site implements Controls {
     const isServer = line.startsWith("nats-server ");
     const settings = node === undefined ? "" : this.#installed.settings.map((one) => ` --set ${one}`).join("");
     const isLasting = node !== undefined || isServer;
-    const job = this.shell.start(isLasting ? `exec ${line}${settings}` : line, this.#installed, { NATS_URL: natsUrl });
+    const { user, pass = "" } = this.loginOf(node === undefined ? "ops" : "nodes");
+    const variables = { NATS_URL: natsUrl, ...(user !== undefined && { NATS_USER: user, NATS_PASSWORD: pass }) };
+    const job = this.shell.start(isLasting ? `exec ${line}${settings}` : line, this.#installed, variables);
     if (isLasting) this.#lasting.add(job);
     if (node !== undefined) this.#nodes.set(node, job);
     if (isServer) this.#servers.push(job);
@@ -132,7 +150,7 @@ export class Site implements Controls {
   connectClients(): Promise<void> {
     const [{ connect, kinds }, servers] = [this.#installed, this.#natsUrl];
     const stored = kinds.filter((kind) => !this.lacks.includes(kind));
-    const open = () => connect({ cluster: "shop", servers, timeoutMs: 5000 });
+    const open = () => connect({ cluster: "shop", servers, nats: this.loginOf("ops"), timeoutMs: 5000 });
     return this.ledger.connect(async () => asKeyspaces(await open(), this.hasKeyspace), stored);
   }
 
@@ -164,6 +182,10 @@ export class Site implements Controls {
     }
   }
 
+  async killServer(job: Job): Promise<void> {
+    await this.#end(job, "SIGKILL");
+  }
+
   async #end(job: Job, signal: NodeJS.Signals): Promise<void> {
     // A process that has crashed before stays in the set, so the next audit reports it.
     if (job.end === undefined) this.expectEnd(job);
@@ -173,7 +195,7 @@ export class Site implements Controls {
 
   /** Tests run side by side, and must not reach a server of the user. So each printed port stands for a free one. */
   async #withFreePorts(line: string): Promise<string> {
-    const ports = /(?<=127\.0\.0\.1:|--port |--metrics )\d+/g;
+    const ports = /(?<=127\.0\.0\.1:(?:\d+:)?|--port |--metrics )\d+/g;
     for (const port of line.match(ports) ?? []) if (!this.#ports.has(port)) this.#ports.set(port, await freePort());
     return line.replaceAll(ports, (port) => String(this.#ports.get(port)));
   }
