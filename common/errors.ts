@@ -21,7 +21,8 @@ export const errorCatalogue = {
   NOT_A_MEMBER: "The named node or peer is not a member.",
   ALREADY_MEMBER: "The named node or peer is a member already.",
   NOT_IN_CLUSTER: "The named node is not in the cluster.",
-  ENSEMBLE_EXISTS: "An ensemble or a keyspace of that name exists already.",
+  ENSEMBLE_EXISTS:
+    "An ensemble or a keyspace of that name exists already, or a restore has found data in it or in the ring.",
   CHANGE_IN_PROGRESS: "Another membership change has not finished.",
   N_VAL_VIOLATION: "More replies are asked for than there are replicas.",
   CORRUPT: "Stored data failed its checks and could not be repaired from other replicas.",
