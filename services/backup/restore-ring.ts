@@ -7,17 +7,19 @@ import { type Job, repeat } from "./job.ts";
 
 /**
  * A ring that is in use may have removed the tombstones of saved keys, which a restore would then bring back.
- * @throws QuorateError ENSEMBLE_EXISTS, or UNAVAILABLE if most nodes have not counted their keys.
+ * @throws QuorateError UNAVAILABLE if most nodes have not counted their keys.
  */
-export function checkRingEmpty(client: QuorateClient, job: Job): Promise<void> {
-  const { noRing, ringOnly } = job.wording;
-  const advice = `nothing was written. Leave the ring out with ${noRing}. To merge the saved ring into it, which can bring deleted keys back, restore it with ${ringOnly}`;
+export function hasRingData(client: QuorateClient, job: Job): Promise<boolean> {
   return repeat(job, async (call) => {
     const { nodes, ring = {} } = await client.status(call);
     const reports = nodes.flatMap((node) => ring[node] ?? []);
-    if (reports.some(({ keys }) => keys > 0)) throw new QuorateError("ENSEMBLE_EXISTS", `the ring has data: ${advice}`);
-    if (2 * reports.filter(({ state }) => state !== "loading" && state !== "disabled").length <= nodes.length)
-      throw new QuorateError("UNAVAILABLE", `too few nodes say whether the ring has data: ${advice}`);
+    if (reports.some(({ keys }) => keys > 0)) return true;
+    if (2 * reports.filter(({ state }) => state !== "loading" && state !== "disabled").length > nodes.length)
+      return false;
+    throw new QuorateError(
+      "UNAVAILABLE",
+      `too few nodes say whether the ring has data: nothing was written. Start them, or add ${job.wording.noRing}`,
+    );
   });
 }
 

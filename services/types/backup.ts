@@ -87,7 +87,10 @@ export interface RestoreOptions extends BackupCallOptions {
    * out. Default: they are left out, but data that was protected is refused with CONFIG if this cluster has no rules.
    */
   readonly access?: boolean | undefined;
-  /** False leaves out the file's entries of the ring. Default: true, and a ring with data is ENSEMBLE_EXISTS. */
+  /**
+   * False leaves out the file's entries of the ring. Default: true. A ring with data is ENSEMBLE_EXISTS, or is left out
+   * if `as` renames every ensemble.
+   */
   readonly ring?: boolean | undefined;
   /** Restores only the ring, even into one with data, where deleted keys can return. Default: false. */
   readonly ringOnly?: boolean | undefined;

@@ -123,12 +123,12 @@ export interface QuorateClient {
    */
   backup(out: WritableLike, options?: BackupOptions): Promise<BackupReport>;
   /**
-   * Writes a backup into ensembles that are new or empty, and merges its entries of the ring, as `quorate restore`
+   * Writes a backup into ensembles that are new or empty, and into a ring that is empty, as `quorate restore`
    * does. The whole backup is checked before the first write, so a stream is first copied to a temporary file. A stream
    * that is not read to its end is destroyed, unless the call is refused for its arguments.
    * @param source the path of a file, or a stream without an encoding. In object mode it must yield bytes or text.
    * @throws QuorateError CORRUPT (the backup is damaged or truncated), CONFIG (it cannot be read, or is no backup),
-   * TIMEOUT (the stream gives no data), ENSEMBLE_EXISTS (an ensemble is not empty), PRECONDITION_FAILED (clients have
+   * TIMEOUT (the stream gives no data), ENSEMBLE_EXISTS (a target is not empty), PRECONDITION_FAILED (clients have
    * written restored keys meanwhile), and the errors of writes. The message says if the option `continue` is needed.
    * @example
    * await client.restore("monday.backup", { as: { accounts: "accounts2" } });

@@ -119,7 +119,7 @@ describe("the ring", () => {
     expect([await read("r1"), await read("r2")]).toEqual([5, 6]);
   });
 
-  it.each<RestorePlan>([{}, { as: { a: "b" } }, { ring: true }])("is refused with %j if it has data", async (plan) => {
+  it.each<RestorePlan>([{}, { as: { a: "a" } }, { ring: true }])("is refused with %j if it has data", async (plan) => {
     await client.ring("other").put("k", 1);
     await expect(run([head("a"), entry("k", 1), ringLine("deleted")], plan).report).rejects.toMatchObject({
       code: "ENSEMBLE_EXISTS",
@@ -128,6 +128,13 @@ describe("the ring", () => {
     expect({ ring: await read("deleted"), a: await contentsOf(a), b: await contentsOf(b) }).toEqual({ a: {}, b: {} });
     // A file without entries of the ring cannot bring any back.
     expect(await run([head("a"), entry("k", 1)], plan).report).toMatchObject({ entries: 1 });
+  });
+
+  it.each([false, true])("is left alone by a copy under other names, if it has data; continue: %s", async (again) => {
+    await client.ring("other").put("k", 1);
+    const { report } = run([head("a"), entry("k", 1), ringLine("deleted")], { as: { a: "b" }, continue: again });
+    expect((await report).notRestored).toEqual(["the ring, because it has data: see <ringOnly>"]);
+    expect({ ring: await read("deleted"), b: await contentsOf(b) }).toEqual({ b: { k: 1 } });
   });
 
   it("can be left out, or restored alone", async () => {

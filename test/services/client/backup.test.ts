@@ -250,7 +250,7 @@ describe("restore", () => {
     expectFailure(client.restore(Readable.from(saved)), "ENSEMBLE_EXISTS", "another name with the option as"));
 
   it("can be continued after it was cancelled", async () => {
-    const [abort, options] = [new AbortController(), { as: { main: "resumed" }, ring: false }];
+    const [abort, options] = [new AbortController(), { as: { main: "resumed" } }];
     const onProgress = ({ stage }: BackupProgress): void => void (stage === "restoring" && abort.abort());
     const cancelled = client.restore(Readable.from(saved), { ...options, signal: abort.signal, onProgress });
     await expectFailure(cancelled, "CANCELLED", "repeat the call with the option continue");

@@ -188,7 +188,8 @@ describe.skipIf(findNatsServer() === undefined)("the ring under writes", () => {
 
     const restored = await target.client();
     await restored.ring("b").put(live[0] as string, "newer");
-    const restore = await target.run("restore", file, "--json");
+    expect((await target.run("restore", file)).stderr).toContain("the ring has data");
+    const restore = await target.run("restore", file, "--continue", "--json");
     expect(JSON.parse(restore.stdout)).toMatchObject({ ringEntries: live.length, ringEntriesOutdated: 1 });
     const expected = keys.map((key) => (key === live[0] ? "newer" : workload.valueOf(key)));
     expect(await forKeys((key) => restored.ring("b").read(key))).toEqual(expected);
