@@ -109,6 +109,7 @@ export const ringShapes = {
     timeoutMs: f.ms,
     own: f.optional(f.tuple<OwnCommand>(own)),
     mayLose: f.optional(f.bool),
+    clusterId: f.optional(f.name),
   } satisfies f.MessageFields<RingRequest>,
   ringResponse: {
     id: f.uint,

@@ -42,7 +42,7 @@ const requestOverheadBytes = 256;
 /** The next node takes over after this many bytes of values, or an eighth of the window, so that all links are used. */
 const turnBytes = 64 * 1024;
 
-export type RingCommand = Omit<RingRequest, "type" | "id" | "timeoutMs">;
+export type RingCommand = Omit<RingRequest, "type" | "id" | "timeoutMs" | "clusterId">;
 
 /** A response with all its parts merged, or null if none arrived before the caller's timeout. */
 export type RingResult =
@@ -56,6 +56,8 @@ export interface RingRequestPorts {
   nextId(): number;
   /** Returns the error with which new calls must fail at once, or null if they may be sent. */
   refusal(): QuorateError | null;
+  /** Returns the id of the first cluster that has answered this client. */
+  clusterId(): string | undefined;
 }
 
 interface SentRingRequest {
@@ -455,7 +457,7 @@ export class RingRequests {
     const { command, deadlineMs } = this.#pending.get(id) as PendingRingCall;
     const leftMs = deadlineMs() - this.#ports.clock.now();
     const timeoutMs = Math.max(1, leftMs - Math.min(responseMarginMs, leftMs / 5));
-    return { type: "ringRequest", id, ...command, timeoutMs };
+    return { type: "ringRequest", id, ...command, timeoutMs, clusterId: this.#ports.clusterId() };
   }
 
   #publish(node: NodeName, batch: readonly RingRequest[]): void {

@@ -30,6 +30,10 @@ export class ClusterPin {
     this.#ports = ports;
   }
 
+  get id(): string | undefined {
+    return this.#id === "" ? undefined : this.#id;
+  }
+
   /** Whether a batch comes from the pinned cluster. A node that is in no cluster is accepted too, because it may be about to join. */
   isOwn({ cluster, sender }: Batch): boolean {
     if (cluster === "" || cluster === this.#id) return true;

@@ -118,8 +118,6 @@ it("after the loss of all disks, each repeat has its first result, and no client
   const from = site.ledger.now();
   await site.run(commandsOf(backups, "Back up and restore")[0]);
   await site.destroy("n1", "n2", "n3");
-  // A write to the ring can reach the new cluster (docs/reference/ERRORS.md), and a restore refuses a ring with data.
-  await site.ledger.pause();
   site.ledger.excuse(["entries", "ttls", "counters", "ring"], from, site.ledger.now());
   const [creation, ...restore] = commandsOf(backups, "The whole cluster is lost");
   await site.run(creation);

@@ -1,6 +1,7 @@
 /** Two clusters of one name on one bus. Source: docs/internals/decisions/0016-identity.md. */
 import { beforeAll, describe, expect, it } from "vitest";
 import { newCluster, type ClusterState } from "#protocol/cluster/cluster-state";
+import { MemoryVnodeStore } from "#services/ring/store/vnode-memory";
 import { splitMs } from "#services/rpc/discovery/cluster-pin";
 import type { QuorateClient } from "#services/types/public-types";
 import { drawClusterId, isDuplicateCluster } from "#services/cluster/identity/split-cluster";
@@ -82,6 +83,22 @@ describe("two clusters of one name", () => {
     await both.clock.advance(splitMs);
     expect(await valueAt()).toBe("n1");
   });
+});
+
+it("a rebuilt cluster stores no ring write of a client of the lost one", async () => {
+  const vnodes = (): MemoryVnodeStore => new MemoryVnodeStore({ defer: (write) => cluster.clock.defer(write) });
+  const cluster = new TestCluster(["n1"], { ensembles: [], first: ["n1"], vnodes });
+  const build = async (name: string) => {
+    cluster.kill("n1");
+    cluster.disks.delete("n1");
+    await cluster.result(cluster.start()[0]!.node.whenJoined());
+    const ring = clientOf(cluster, name).ring("bucket", { n: 1 });
+    await cluster.result(ring.put(name, 1));
+    return ring;
+  };
+  const [lost, rebuilt] = [await build("lost"), await build("rebuilt")];
+  expect(await endOf(cluster, () => lost.put("stray", 1))).not.toBe("ok");
+  expect(await cluster.result(rebuilt.get("stray"))).toMatchObject([{ status: "notFound" }]);
 });
 
 describe("a node that lost its disk and was started alone", () => {
