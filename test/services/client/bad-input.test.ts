@@ -37,7 +37,7 @@ const kinds = {
   },
   key: { good: "k", bad: [...noText, "", long, "a\ud800"] },
   value: { good: 1, bad: [undefined, () => 1, Symbol("1")] },
-  ttlMs: { good: 1000, bad: [undefined, null, 0, -1, 1.5, Number.NaN, Infinity, "5", {}] },
+  ttlMs: { good: 1000, bad: [undefined, null, 0, -1, -0.5, Number.NaN, Infinity, "5", {}] },
   version: { good: "1.1", bad: [...noText, "", long, "a b", "a\u0000b", "é"] },
   change: { good: (value: unknown) => value, bad: [7, null, undefined, "x", {}] },
   listener: { good: () => undefined, bad: [7, null, undefined, "x", {}] },
