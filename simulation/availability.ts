@@ -33,7 +33,7 @@ export function watchService({ cluster, nemesis, withinMs }: Stage): ServiceChec
     cluster.time.after(pollEveryMs * 1000, poll);
   };
   poll();
-  cluster.onCrash = () => checker.crashed();
+  cluster.onCrash = (led) => checker.crashed(led);
   return checker;
 }
 

@@ -33,11 +33,11 @@ export class ServiceChecker {
 
   /**
    * Called when a node crashes, because it may be back before the next poll. Resets the timer of each ensemble that has
-   * lost its quorum.
+   * lost its quorum or its elected leader. No protocol can serve while each leader is killed before its sync ends.
    */
-  crashed(): void {
+  crashed(led: readonly EnsembleName[]): void {
     for (const ensemble of this.#waitingSince.keys())
-      if (!this.#witness.hasQuorum(ensemble)) this.#waitingSince.delete(ensemble);
+      if (led.includes(ensemble) || !this.#witness.hasQuorum(ensemble)) this.#waitingSince.delete(ensemble);
   }
 
   /** Samples all ensembles. Call this often, because changes between two calls go unnoticed. */
