@@ -1,4 +1,4 @@
-/** What a node does with the administrative requests of a client of the previous release. */
+/** What a node does with an administrative request that lacks an argument. */
 import { expect, it } from "vitest";
 import { adminRequest, type Message } from "#protocol/messages";
 import { PlacedCluster } from "../cluster/placement/placed-cluster.ts";
@@ -13,5 +13,5 @@ it("refuses a recovery that names no survivors, because it would lose their writ
   bus.subscribe({ kind: "reply", id: bus.address }, ({ messages }) => replies.push(...messages));
   bus.publish({ kind: "admin", node: "n1" }, [adminRequest(1, { command: "recover", ensemble: "e0" } as never, 5000)]);
   await cluster.until(() => replies.length > 0);
-  expect(replies).toMatchObject([{ code: "CONFIG" }]);
+  expect(replies).toMatchObject([{ code: "INVALID_ARGUMENT" }]);
 });
