@@ -51,6 +51,8 @@ export interface EnsembleInternals extends StoreInternals {
   readSnapshot(begin: () => SnapshotSink, timeoutMs: number, signal?: AbortSignal): Promise<number>;
   /** Looks for any entry, counter or held lock. @param ignored the keys that do not count. */
   readOccupancy(ignored: readonly string[]): Promise<Occupancy>;
+  /** Deletes the receipts of all transactions and counters. */
+  clearReceipts(options: CallOptions): Promise<void>;
   /** Returns the semaphores whose size `resize` has set. */
   readResized(options: CallOptions): Promise<SavedSemaphore[]>;
   /** Writes a counter or a receipt of a backup unless it exists, and returns the count that it has then. */

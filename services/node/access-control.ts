@@ -27,7 +27,7 @@ import type { Clock, TimerHandle } from "#protocol/ports";
 import type { RingTerm } from "#protocol/ring/ring-key";
 import { callKindOf, hasEffects, type RingRequest } from "#protocol/ring/ring-messages";
 import type { Settings } from "#protocol/settings";
-import { entryKeyOf, isReceiptKey, onceOf } from "#protocol/operations/receipt";
+import { isReceiptKey, onceOf, routedKeyOf } from "#protocol/operations/receipt";
 import { isInternalKey, userKeyOf } from "#protocol/operations/stored-key";
 import { readWatchRequest } from "#protocol/operations/watch";
 import type { Manager } from "../cluster/manager/manager.ts";
@@ -222,7 +222,7 @@ export class AccessControl {
   }
 }
 
-/** A receipt needs the right to its id, as a counter needs that to its name, or else the right to `once/ID`. */
+/** A receipt needs the right to `once/ID`, or else the right to write its id, as a counter needs that to its name. */
 function forbiddenKey(
   rules: readonly AccessRule[],
   user: string,
@@ -230,9 +230,9 @@ function forbiddenKey(
   ensemble: string,
   key: string,
 ): string | null {
-  const lacks = (name: string): string | null => forbiddenBy(rules, user, right, keyScope(ensemble, name));
-  if (!isReceiptKey(key)) return lacks(userKeyOf(key));
-  const reason = lacks(entryKeyOf(key)) === null ? null : lacks(onceOf(key));
+  const forbidden = forbiddenBy(rules, user, right, keyScope(ensemble, routedKeyOf(key)));
+  if (forbidden === null || !isReceiptKey(key)) return forbidden;
+  const reason = forbiddenBy(rules, user, "write", keyScope(ensemble, onceOf(key)));
   return reason && `a once id needs the same rights as a key, so begin it with a prefix that you may write; ${reason}`;
 }
 

@@ -16,16 +16,6 @@ const scopes = [
  */
 const lockFlags = [0x2ddccbc058a50c18n, 0xe0f69a2baa414de0n].map(Number);
 
-/** The first entry as the command prints it, up to its end or that of the text. */
-const commandStart =
-  /^\[\s+\t\{\s+\t"key": ".*",\s+\t"flags": \d+,\s+\t"value": "(?:[a-z\d+/]{4})*(?:(?:[a-z\d+/]{2}[a-z\d+/=]=)?"(?:\s+\}|,\s+"(?:namespace|partition)")|.{0,4}$)/i;
-const apiStart = /^\[\s*\{\s*"LockIndex":\s*\d+,\s*"Key":/;
-
-/** Whether a file begins exactly as an output of Consul does. */
-export function isConsulOutput(head: string): boolean {
-  return commandStart.test(head) || apiStart.test(head);
-}
-
 /** Only the HTTP API prints the session of a key. In the command's output, the flags are all that shows a lock. */
 export function isLeasedInConsul(fields: Fields): boolean {
   return Boolean(fields["Session"]) || lockFlags.includes(Number(flagsOf(fields)));

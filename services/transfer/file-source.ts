@@ -3,7 +3,6 @@ import { isStream, openInput } from "#common/input/input-files";
 import { MalformedText, readText, splitLines } from "#common/input/lines";
 import { QuorateError } from "#common/errors";
 import { isError } from "#common/realms";
-import { isConsulOutput } from "./consul-source.ts";
 import { jsonEntries } from "./json-source.ts";
 import type { SourceEntry, SourceOptions } from "./source.ts";
 
@@ -48,11 +47,7 @@ export async function* fileEntries(
     if (format === "csv" || (format === undefined && !isJson(head))) {
       const { csvEntries } = await import("./csv-source.ts");
       yield* csvEntries(splitLines(options.name, chunks), options);
-    } else {
-      const isConsul = (options.keyField ?? options.valueField) === undefined && isConsulOutput(head);
-      const recognized = isConsul ? "consul" : undefined;
-      yield* jsonEntries(chunks, format === undefined || format === "json" ? recognized : format, options);
-    }
+    } else yield* jsonEntries(chunks, format === "json" ? undefined : format, options);
   } catch (cause) {
     if (!(isError(cause) && "syscall" in cause)) throw cause;
     throw new QuorateError("CONFIG", `${options.name} cannot be read: ${cause.message}`, { cause });

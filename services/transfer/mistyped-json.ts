@@ -9,7 +9,7 @@ const comments = /\/\/.*|\/\*[^]*?\*\//g;
 const quote = String.raw`\\?["'“”‘’]`;
 const literal = String.raw`(?:-?(?:0|[1-9]\d*)(?:\.\d+)?|true|false|null|none|nan|-?infinity|undefined)`;
 /** The shell of Windows removes double quotes, so a name or an item may be a bare word. */
-const firstField = String.raw`\{\s*(?:${quote}|[\p{L}_$][\p{L}\d_$-]*\s*:|[^{}"\n]*"\s*:|\})`;
+const firstField = String.raw`\{\s*(?:${quote}|[\p{L}\d_$][\p{L}\d_$-]*\s*:|[^{}"\n]*"\s*:|\})`;
 const firstItem = String.raw`\[\s*(?:${quote}|\]|[\p{L}\d_.+-]+\s*,|${literal}(?:\s*(?:\]|$)|\s+-?\d))`;
 const containerStart = new RegExp(String.raw`^[[\s]*(?:${firstField}|${firstItem})`, "iu");
 /** One whole string, or a field that was copied without the braces of its object. */
@@ -30,6 +30,6 @@ export function isMistypedJson(text: string): boolean {
   if (end === -1 || !/[\]}]/.test(body.charAt(end - 1))) return true;
   const rest = body.slice(end).trim();
   // If an opening bracket is missing, the value seems to end early.
-  const isContinued = /^[,\]}]/.test(rest) && /[\]}`]/.test(rest.slice(-1));
-  return isContinued || /^[\s,;'`\]}]*(?:$|\/\/|\/\*)/.test(rest);
+  const isContinued = /^,\s*"[^"]*"\s*:/.test(rest) || (/^[,\]}]/.test(rest) && /[\]}`]/.test(rest.slice(-1)));
+  return isContinued || /^[\s,;'"`\]}]*(?:$|\/\/|\/\*)/.test(rest);
 }

@@ -123,6 +123,8 @@ it("a CommonJS project has the types of every entry", async () => {
     for await (const { value } of store.list({}, { limit: 1 })) value.n;
     for await (const event of store.watch({}, { values: true })) if (event.type === "put") event.entry.value.n;
     for await (const { value } of store.list({}, { values: undefined })) value.n;
+    const listing = store.list();
+    const mocked: Pick<typeof store, "list"> = { list: () => listing };
     const wrapped: typeof store = { ...store, list: (selector, options) => store.list(selector, options) };
     // @ts-expect-error
     for await (const { value } of wrapped.list({}, { values: false })) value.n;

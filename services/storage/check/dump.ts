@@ -143,9 +143,9 @@ async function* readAll(
 }
 
 /**
- * Yields the data of one ensemble. The node may have stopped after it stored a transaction's commit record, but before it stored the keys that the
- * record lists. So the record's writes are applied here, as the next leader would apply them (decision 0028). One pass is enough, because the commit
- * record's key sorts before all users' keys, as that of the expiry clock does.
+ * Yields the data of one ensemble. The node may have stopped after it stored a transaction's commit record, but before
+ * it stored the keys that the record lists. So the record's writes are applied here, as the next leader would apply them
+ * (decision 0028). The record and the expiry clock are read first, because receipts and counters sort before them.
  */
 async function* readEnsemble(
   ensemble: string,
@@ -154,6 +154,12 @@ async function* readEnsemble(
 ): AsyncGenerator<DumpItem> {
   const recorded = new Map<string, RecordedWrite>();
   let reading = 0;
+  for await (const [key, found] of isPreviousFormat ? [] : objects.of(ensemble)) {
+    if (key > expiryClockKey) break;
+    const value = found.ok ? found.value.value : null;
+    if (key === commitRecordKey) for (const one of decodeCommitRecord(value) ?? []) recorded.set(one.key, one);
+    if (key === expiryClockKey) reading = decodeReading(value) ?? 0;
+  }
   for await (const [stored, found] of objects.of(ensemble)) {
     if (!found.ok) {
       yield { damaged: `${ensemble}: key ${JSON.stringify(stored)}`, what: found.what };
@@ -166,9 +172,7 @@ async function* readEnsemble(
     recorded.delete(key);
     const { value } =
       write !== undefined && compareVersions(write.version, found.value.version) > 0 ? write : found.value;
-    if (key === commitRecordKey) for (const one of decodeCommitRecord(value) ?? []) recorded.set(one.key, one);
-    else if (key === expiryClockKey) reading = decodeReading(value) ?? 0;
-    else if (value !== null) yield* userDataIn(key, value, reading);
+    if (value !== null) yield* userDataIn(key, value, reading);
   }
   for (const { key, value } of recorded.values()) if (value !== null) yield* userDataIn(key, value, reading);
 }

@@ -79,6 +79,9 @@ it("JSON that words follow is text, and so are several lines of JSON", () => {
 it.each([
   ["1.10", "--type json"],
   ["{'a': 1}", "double quotes"],
+  ['{"a":1}"', "--type text"],
+  ['{"a":1},"b":2', "--type text"],
+  ['{1: "a"}', "--type text"],
   ["['a']", "double quotes"],
   ["{“a”: 1}", "double quotes"],
   ['{\\"a\\":1}', "double quotes"],

@@ -130,9 +130,11 @@ describe("the ring", () => {
     expect(await run([head("a"), entry("k", 1)], plan).report).toMatchObject({ entries: 1 });
   });
 
-  it.each([false, true])("is left alone by a copy under other names, if it has data; continue: %s", async (again) => {
+  it("is left alone by a copy under other names if it has data, which a continued one may have written", async () => {
     await client.ring("other").put("k", 1);
-    const { report } = run([head("a"), entry("k", 1), ringLine("deleted")], { as: { a: "b" }, continue: again });
+    const lines = [head("a"), entry("k", 1), ringLine("deleted")];
+    await expect(run(lines, { as: { a: "b" }, continue: true }).report).rejects.toThrow(/<noRing>.*<ringOnly>/);
+    const { report } = run(lines, { as: { a: "b" } });
     expect((await report).notRestored).toEqual(["the ring, because it has data: see <ringOnly>"]);
     expect({ ring: await read("deleted"), b: await contentsOf(b) }).toEqual({ b: { k: 1 } });
   });

@@ -130,19 +130,21 @@ it("names the remedy for a misplaced signal, promise or ttlMs", async () => {
 
 it("safeDelete needs both its version and its guard", async () => {
   const store = await storeOf(cluster(), "demo");
-  const guard = await store.acquire("cleanup");
-  const [stale, first, second] = [await store.put("a", 0), await store.put("a", 1), await store.put("b", 1)];
-  expect(await codeOf(store.safeDelete("a", stale.version, { guard }))).toBe("PRECONDITION_FAILED");
-  await store.safeDelete("a", first.version, { guard });
+  const guard = await store.acquire("{t}cleanup");
+  const [stale, first, second] = [await store.put("{t}a", 0), await store.put("{t}a", 1), await store.put("{t}b", 1)];
+  expect(await codeOf(store.safeDelete("{t}a", stale.version, { guard }))).toBe("PRECONDITION_FAILED");
+  await store.safeDelete("{t}a", first.version, { guard });
   await guard.release();
-  expect(await codeOf(store.safeDelete("b", second.version, { guard }))).toBe("LOCK_LOST");
-  expect(await store.getMany(["a", "b"])).toEqual([undefined, second]);
+  expect(await codeOf(store.safeDelete("{t}b", second.version, { guard }))).toBe("LOCK_LOST");
+  expect(await store.getMany(["{t}a", "{t}b"])).toEqual([undefined, second]);
 });
 
 it("takes a field of a selector that is undefined for omitted, unless that would select all keys", async () => {
   const store = await storeOf(cluster(), "demo");
   const entry = await store.put("selected", 1);
-  expect(await store.list({ prefix: "selected", start: undefined }).toArray()).toEqual([entry]);
+  const entries = [entry, ...(await Promise.all([1, 2, 3, 4, 5, 6, 7, 8].map((n) => store.put(`selected${n}`, n))))];
+  for (const other of ["key", "start", "end"])
+    expect(await store.list({ prefix: "selected", [other]: undefined }).toArray()).toEqual(entries);
   expect(await codeOf(() => store.list({ prefix: undefined }))).toBe("INVALID_ARGUMENT");
 });
 

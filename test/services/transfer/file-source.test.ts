@@ -31,17 +31,10 @@ it.each<[string, ImportFormat | undefined, object]>([
   expect((await read(text, format)).values).toEqual(values);
 });
 
-it("recognizes the output of Consul as Consul prints it, and asks if records only resemble it", async () => {
-  const printed = (value: string): string => JSON.stringify([{ key: "k", flags: 0, value }], null, "\t");
-  const served = '[{"LockIndex":0,"Key":"k","Flags":0,"Value":"YWJj","CreateIndex":7,"ModifyIndex":7}]';
-  for (const text of [printed("YWJj"), printed("YWJj").replaceAll("\n", "\r\n"), served])
-    expect(await read(text)).toEqual({ values: { k: "abc" }, said: [] });
-  expect((await read(printed("YWJj".repeat(50_000)))).values).toEqual({ k: "abc".repeat(50_000) });
-  expect((await read(printed("YWJj"), "jsonl")).values).toEqual({ k: "YWJj" });
-  expect((await read(printed("hello"))).values).toEqual({ k: "hello" });
-  const longer = JSON.stringify([{ key: "k", flags: 0, value: "YWJj", ttlMs: 5 }], null, "\t");
-  for (const text of ['{"key":"k","flags":0,"value":"YWJj"}', longer])
-    await expect(read(text)).rejects.toThrow("--format consul");
+it("asks whether records with the fields of Consul have values in base64, however they are indented", async () => {
+  const text = JSON.stringify([{ key: "theme", flags: 0, value: "dark" }], null, "\t");
+  await expect(read(text)).rejects.toThrow("--format consul");
+  expect((await read(text, "jsonl")).values).toEqual({ theme: "dark" });
 });
 
 it("a format that is given is not second-guessed", async () => {

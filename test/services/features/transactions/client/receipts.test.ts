@@ -54,6 +54,8 @@ it("an id needs the right to itself, or to once/ID", async () => {
       .transaction((tx: Transaction) => tx.put("shop/a", user), { once });
   expect(await codeOf(run("shop", "shop/1"))).toBe("ok");
   expect(await codeOf(run("older", "2"))).toBe("ok");
+  await client.admin.setAccess("reader", { read: ["test/shop/"] });
+  expect(await codeOf(run("reader", "shop/1"))).toBe("FORBIDDEN");
   await expect(run("shop", "2")).rejects.toMatchObject({
     code: "FORBIDDEN",
     message: expect.stringContaining("begin it with a prefix that you may write"),
@@ -99,4 +101,24 @@ it("a backup keeps each receipt with its lifetime, also for other shards, and co
   expect(await Promise.all(ids.map((once) => store.transaction(never, { once })))).toEqual(ids);
   await target.own.advance(5 * hour);
   expect(await store.transaction(() => "again", { once: "a" })).toBe("again");
+});
+
+it("a restore into a cleared ensemble forgets the ids that were used since the backup, and no others", async () => {
+  const { client } = await open();
+  const store = client.ensemble("test");
+  const counter = store.counter("sold");
+  const sell = async (order: number) => {
+    await store.transaction((tx) => tx.put(`order/${order}`, true), { once: `${order}` });
+    await counter.add(1, { once: `${order}` });
+  };
+  const orders = Array.from({ length: 30 }, (_, n) => n);
+  for (const order of orders.slice(0, 12)) await sell(order);
+  const out = new PassThrough();
+  const [file] = await Promise.all([text(out), client.backup(out).finally(() => out.end())]);
+  for (const order of orders) await sell(order);
+  await store.clear({ prefix: "" });
+  await counter.delete();
+  await client.restore(Readable.from([Buffer.from(file)]));
+  for (const order of orders) await sell(order);
+  expect({ orders: (await keysOf(store)).length, sold: await counter.get() }).toEqual({ orders: 30, sold: 30 });
 });
