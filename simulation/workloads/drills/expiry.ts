@@ -14,7 +14,7 @@ export async function ttls(attempt: Attempt): Promise<void> {
   const write = (name: string, ttlMs?: number): Promise<unknown> =>
     random.pick<(key: string) => Promise<unknown>>([
       (key) => store.put(key, name, { ttlMs }),
-      (key) => store.modify(key, () => name, { ttlMs }),
+      (key) => store.modify(key, () => name, { ttlMs, keepTtl: false }),
       (key) => store.atomic().put(key, name, { ttlMs }).commit(),
       (key) => store.transaction((tx) => tx.put(key, name, { ttlMs })),
     ])(prefix + name);
