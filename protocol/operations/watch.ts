@@ -18,7 +18,7 @@ export interface WatchRequest {
   readonly latest?: boolean;
   /** Only mirrors read this watch, so it may find the changes around a change of leader in any order. */
   readonly isMirrored?: boolean;
-  /** Always true. Without it, a leader of 0.10.0 sends no `burstKey`. */
+  /** The client understands `burstKey`. */
   readonly bursts?: boolean;
   /** Ends the watch. */
   readonly isOver: boolean;

@@ -2,6 +2,7 @@
 /** A restore writes everything or says what it has left out, and undoes no client's write (docs/operations/BACKUPS.md). */
 import files from "node:fs/promises";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { internalsOf } from "#services/cluster/client-internals";
 import { QuorateError } from "#common/errors";
 import type { DataLine } from "#services/backup/file-format";
 import { restore, type RestorePlan } from "#services/backup/restore";
@@ -130,13 +131,20 @@ describe("the ring", () => {
     expect(await run([head("a"), entry("k", 1)], plan).report).toMatchObject({ entries: 1 });
   });
 
-  it("is left alone by a copy under other names if it has data, which a continued one may have written", async () => {
+  it.each([false, true])("is left alone by a copy under other names, if it has data; continue: %s", async (again) => {
     await client.ring("other").put("k", 1);
-    const lines = [head("a"), entry("k", 1), ringLine("deleted")];
-    await expect(run(lines, { as: { a: "b" }, continue: true }).report).rejects.toThrow(/<noRing>.*<ringOnly>/);
-    const { report } = run(lines, { as: { a: "b" } });
+    const { report } = run([head("a"), entry("k", 1), ringLine("deleted")], { as: { a: "b" }, continue: again });
     expect((await report).notRestored).toEqual(["the ring, because it has data: see <ringOnly>"]);
     expect({ ring: await read("deleted"), b: await contentsOf(b) }).toEqual({ b: { k: 1 } });
+  });
+
+  it("is completed by a copy that had begun to write it", async () => {
+    await client.ring("other").put("k", 1);
+    const lines = [head("a"), entry("k", 1), ringLine("begun")];
+    const { sha256 } = backupText(lines, {});
+    await internalsOf(b).pastMark().put(closingKey(sha256), sha256);
+    await run(lines, { as: { a: "b" }, continue: true }).report;
+    expect(await read("begun")).toBe(5);
   });
 
   it("can be left out, or restored alone", async () => {

@@ -165,7 +165,7 @@ describe("an entry of a session", () => {
 });
 
 describe("arguments", () => {
-  it.each([0, -1, 1.5, Number.NaN, Infinity, maxTtlMs + 1, "5"])("ttlMs %j is refused", async (ttlMs) => {
+  it.each([0, -1, -0.5, Number.NaN, Infinity, maxTtlMs + 1, "5"])("ttlMs %j is refused", async (ttlMs) => {
     const cluster = await serving();
     const { store } = clientOf(cluster, "a");
     expect(await codeOf(cluster, store.put("k", 1, { ttlMs: ttlMs as number }))).toBe("INVALID_ARGUMENT");

@@ -2,6 +2,7 @@
 /** Each finding of the offline check, and each item of a dump. test/cli/commands/verify.e2e.test.ts has the commands around them. */
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { userKeyOf } from "#protocol/operations/stored-key";
 import { initialFact } from "#protocol/consensus/fact";
 import { commitRecordKey, encodeCommitRecord } from "#protocol/operations/commit";
 import { encodeReading, expiryClockKey, withExpiry } from "#protocol/operations/expiry";
@@ -300,7 +301,7 @@ describe("a dump", () => {
   });
 
   it.each(["format-2", "format-3", "format-5"])("reads the keys of %s as users wrote them", async (format) => {
-    const keys = (await dump(copyOf(format))).flatMap((item) => ("key" in item ? [item.key] : []));
+    const keys = (await dump(copyOf(format))).flatMap((item) => ("key" in item ? [userKeyOf(item.key)] : []));
     expect(keys).toEqual(expect.arrayContaining(format === "format-3" ? ["text"] : ["text", "\u0000first"]));
   });
 });

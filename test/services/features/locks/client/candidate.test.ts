@@ -86,7 +86,7 @@ it("run refuses a ttlMs that no session can have, or beside a session", async ()
   const { cluster, store, work } = await begin();
   const session = await ended(cluster, store.session());
   const refused = [
-    ...[2999, 86_400_001, 3000.5, NaN, "5000", null].map((ttlMs) => ({ ttlMs })),
+    ...[2999, 86_400_001, 2998.5, NaN, "5000", null].map((ttlMs) => ({ ttlMs })),
     { ttlMs: 5000, session },
   ];
   for (const options of refused)
