@@ -53,7 +53,7 @@ const portFiles = [
   "coverage/project/**", // runs in the command, beside the user's code
   "visualizer/workbench/**", // does the same
   "visualizer/application/opaque-values.ts", // formats the user's dates, and reads no clock
-  "coverage/{freeze.ts,frozen/*}", // makes time and chance of others stand still
+  "coverage/{engine/freeze.ts,frozen/*}", // makes time and chance of others stand still
   "services/storage/database/abstract-level-adapter.ts", // implements the port Database
   "services/backup/{file-format,replaced-files,sorted-spool}.ts", // give temporary files unique names, and a backup its date
   "services/transfer/{tagged-json,date-text}.ts", // convert dates that are users' values, and read no clock

@@ -11,7 +11,7 @@ import { setInterval } from "node:timers";
 import { threadId } from "node:worker_threads";
 import { CoverageRecorder } from "#coverage/record/recorder";
 import { watchPrototypes } from "#coverage/record/watch-actors";
-import { prototypesOf } from "#coverage/xstate-copies";
+import { prototypesOf } from "#coverage/engine/xstate-copies";
 import { makeId, systemRandom } from "./wiring/system-ports.ts";
 
 /** The interval between writes. A killed process loses at most the counts of one interval. */

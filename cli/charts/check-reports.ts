@@ -4,14 +4,14 @@ import { withoutCommands } from "#common/ci-commands";
 import { toCodedError } from "#common/coded-error";
 import { annotation, detailLines, groupedByCause, headline } from "#coverage/check/describe";
 import type { Finding } from "#coverage/check/finding";
-import { counted } from "#coverage/emit/report";
-import { printable } from "#coverage/emit/text-report";
+import { counted } from "#coverage/report/report";
+import { printable } from "#coverage/engine/printable";
 import { checkMachine, loadForCheck, type MachineCheck, mayStartAsChild } from "#coverage/project/check";
 import { progressOfEach } from "#coverage/project/search";
 import { shellWord } from "#coverage/project/test-file";
 import { type Terminal, toJson } from "../terminal/output.ts";
-import { withoutSecrets } from "#coverage/secrets";
-import { sizeGap } from "#coverage/invariants/size";
+import { withoutSecrets } from "#coverage/engine/secrets";
+import { sizeGap } from "#coverage/engine/size";
 
 export interface CheckFlags {
   readonly strict?: true;

@@ -1,6 +1,6 @@
 /** Links the states of a picture to the pictures of the machines that they start. */
 import type { AnyStateMachine } from "xstate";
-import { childStates } from "#coverage/child-states";
+import { childStates } from "#coverage/engine/child-states";
 
 /**
  * Returns, by path, the address of the first child that each state invokes or spawns.

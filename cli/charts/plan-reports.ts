@@ -2,17 +2,18 @@
 import { withoutCommands } from "#common/ci-commands";
 import { UsageError } from "#common/coded-error";
 import type { CoverageItem } from "#coverage/plan/cover";
-import type { Report } from "#coverage/emit/report";
-import { toHtml } from "#coverage/emit/html-report";
-import { toJUnit } from "#coverage/emit/junit-report";
-import { differenceLines, printable, toDifferences, toText } from "#coverage/emit/text-report";
+import type { Report } from "#coverage/report/report";
+import { toHtml } from "#coverage/report/html-report";
+import { toJUnit } from "#coverage/report/junit-report";
+import { printable } from "#coverage/engine/printable";
+import { differenceLines, toDifferences, toText } from "#coverage/report/text-report";
 import { firstModel, generateTests, isBinding, openProject, type Result } from "#coverage/project/generate";
 import type { GivenOptions } from "#coverage/project/job";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { chartSvg } from "#visualizer/chart/svg";
 import { svgHeat } from "#visualizer/chart/svg-heat";
 import { type Terminal, toJson } from "../terminal/output.ts";
-import { withoutSecrets } from "#coverage/secrets";
+import { withoutSecrets } from "#coverage/engine/secrets";
 
 export const reportKinds = ["text", "json", "html", "junit", "svg", "recording"] as const;
 

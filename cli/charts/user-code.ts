@@ -6,7 +6,7 @@ import { withOneCompiler } from "#coverage/project/loader/compiler";
 import { watchForStalls } from "#coverage/project/watchdog";
 import { blocked } from "#coverage/side-effects/block";
 import { withoutCommands } from "#common/ci-commands";
-import { withoutSecrets } from "#coverage/secrets";
+import { withoutSecrets } from "#coverage/engine/secrets";
 
 /** Whether the command has said why it ends the process. */
 let isReported = false;

@@ -1,10 +1,10 @@
 /** `quorate coverage`: plans tests for a chart, runs them on it, reports, and writes them as files. */
 import { existsSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { coverageEntry, recordEntry } from "#coverage/emit/package-names";
+import { coverageEntry, recordEntry } from "#coverage/suite/package-names";
 import { UsageError } from "#common/coded-error";
-import { criteria, type Criterion } from "#coverage/criteria";
-import { runners } from "#coverage/emit/imports";
+import { criteria, type Criterion } from "#coverage/engine/criteria";
+import { runners } from "#coverage/suite/imports";
 import { QuorateError } from "#common/errors";
 import { loadOptions } from "#coverage/project/generate";
 import { ifInstalled, type PlanOptions, reportKinds, reportPlans } from "../charts/plan-reports.ts";
@@ -19,8 +19,8 @@ import type { Terminal } from "../terminal/output.ts";
 import { listItems, timeIn, wholeNumber } from "../input/parse.ts";
 import { withNatsFlags } from "../input/target.ts";
 import { refuseFlags, warnOfFlags } from "../input/unused-flags.ts";
-import { printable } from "#coverage/emit/text-report";
-import type { Model } from "#coverage/model";
+import { printable } from "#coverage/engine/printable";
+import type { Model } from "#coverage/engine/model";
 
 interface CoverageFlags extends Omit<RecordingOptions, "report">, PlanOptions {
   readonly json?: true;

@@ -3,8 +3,8 @@
  * value no longer equals the made-up one, so only the syntax shows its origin. In doubt, a field counts as derived.
  */
 import type { AnyStateMachine } from "xstate";
-import { builtinOf, computingFunctions, identifiersIn } from "../infer/functions.ts";
-import { isPlain } from "../infer/recording-proxy.ts";
+import { builtinOf, computingFunctions, identifiersIn } from "../engine/functions.ts";
+import { isPlain } from "../engine/recording-proxy.ts";
 import {
   bare,
   childrenOf,
@@ -14,8 +14,8 @@ import {
   nodesIn,
   parseFunction,
   type Syntax,
-} from "../infer/syntax.ts";
-import { referencesOf } from "../infer/closures.ts";
+} from "../engine/syntax.ts";
+import { referencesOf } from "../engine/closures.ts";
 
 type Tree = FunctionSyntax["tree"];
 

@@ -1,5 +1,5 @@
 /** Formats findings for a terminal and for GitHub Actions. */
-import { sequenceLines } from "../invariants/describe.ts";
+import { sequenceLines } from "./sequences.ts";
 import type { Finding } from "./finding.ts";
 
 const maxLineLength = 240;

@@ -1,10 +1,10 @@
 /** Finds calls such as `assign(…)` inside a plain action. They only create an action, which nothing then runs. */
 import type { AnyStateMachine } from "xstate";
 import { type BuiltInAction, isBuiltInAction } from "#common/xstate-internals";
-import { definitionsOf, nameTransition, nodesBelow, pathOf } from "../chart.ts";
-import { referencesOf } from "../infer/closures.ts";
-import { builtinOf } from "../infer/functions.ts";
-import { bare, childrenOf, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../infer/syntax.ts";
+import { definitionsOf, nameTransition, nodesBelow, pathOf } from "../engine/chart.ts";
+import { referencesOf } from "../engine/closures.ts";
+import { builtinOf } from "../engine/functions.ts";
+import { bare, childrenOf, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../engine/syntax.ts";
 import type { Fault, Subject } from "./finding.ts";
 
 type Call = Extract<Syntax, { type: "CallExpression" }>;

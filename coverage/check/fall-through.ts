@@ -1,10 +1,10 @@
 /** Finds a made-up value that no guard of a choice takes. The guards may well cover every real value. */
-import { type Chart, operandsOf, type TransitionInfo } from "../chart.ts";
-import { attempt, spy } from "../infer/recording-proxy.ts";
-import { observing } from "../invariants/evaluate.ts";
-import type { Move } from "../invariants/moves.ts";
-import type { Trail } from "../invariants/trail.ts";
-import { outcomeEvent, type Step, type World } from "../world.ts";
+import { type Chart, operandsOf, type TransitionInfo } from "../engine/chart.ts";
+import { attempt, spy } from "../engine/recording-proxy.ts";
+import { observing } from "../engine/evaluate.ts";
+import type { Move } from "./moves.ts";
+import type { Trail } from "./trail.ts";
+import { outcomeEvent, type Step, type World } from "../engine/world.ts";
 import type { Read } from "./payloads.ts";
 
 export const isTextOrNumber = (value: unknown): boolean => typeof value === "string" || typeof value === "number";

@@ -1,13 +1,13 @@
 /** Collects the faults of one machine: those of the search, and those that its source proves. */
-import { guardNamesIn, parseStubs, readChart } from "../chart.ts";
-import { describeTransition, withNames } from "../emit/transition-names.ts";
-import { type CheckOptions, searchFaults, type SearchResult } from "../invariants/check.ts";
-import type { AnyModel } from "../model.ts";
+import { guardNamesIn, parseStubs, readChart } from "../engine/chart.ts";
+import { describeTransition, withNames } from "../engine/transition-names.ts";
+import { type CheckOptions, searchFaults, type SearchResult } from "./search.ts";
+import type { AnyModel } from "../engine/model.ts";
 import { MachineFailure, startsOf } from "../plan/explore.ts";
 import { defectsOf } from "../plan/lint.ts";
-import { Proofs } from "../plan/proofs.ts";
-import { withoutSecretData } from "../secrets.ts";
-import { Stepper } from "../world.ts";
+import { Proofs } from "../engine/proofs.ts";
+import { withoutSecretData } from "../engine/secrets.ts";
+import { Stepper } from "../engine/world.ts";
 import { discardedActions } from "./discarded.ts";
 import type { Fault } from "./finding.ts";
 import { Judge } from "./judge.ts";

@@ -1,5 +1,5 @@
 /** The faults that `quorate check` reports. */
-import type { Sequence } from "../invariants/describe.ts";
+import type { Sequence } from "./sequences.ts";
 import type { PlanTest } from "../plan/plan.ts";
 
 export type FindingKind =

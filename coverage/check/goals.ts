@@ -1,16 +1,16 @@
 /** Checks a rule of `alwaysReachable` on the states that a search has found. */
-import { activePaths, type Chart } from "../chart.ts";
-import { attempt } from "../infer/recording-proxy.ts";
-import { failureOf } from "../invariants/evaluate.ts";
-import { Frontier, type Visit } from "../invariants/frontier.ts";
-import type { Moves } from "../invariants/moves.ts";
-import { endOf, type Rule, worldsIn } from "../invariants/rules.ts";
-import { sizeGap } from "../invariants/size.ts";
-import { startsRace } from "../invariants/unseen.ts";
-import type { AnyModel } from "../model.ts";
-import { configurationOf } from "../plan/items.ts";
-import { Proofs } from "../plan/proofs.ts";
-import type { World } from "../world.ts";
+import { activePaths, type Chart } from "../engine/chart.ts";
+import { attempt } from "../engine/recording-proxy.ts";
+import { failureOf } from "../engine/evaluate.ts";
+import { Frontier, type Visit } from "./frontier.ts";
+import type { Moves } from "./moves.ts";
+import { endOf, type Rule, worldsIn } from "./rules.ts";
+import { sizeGap } from "../engine/size.ts";
+import { startsRace } from "./unseen.ts";
+import type { AnyModel } from "../engine/model.ts";
+import { configurationOf } from "../engine/items.ts";
+import { Proofs } from "../engine/proofs.ts";
+import type { World } from "../engine/world.ts";
 import type { Detect, Judge } from "./judge.ts";
 import { keyOfRule, quotedStates, violationOf } from "./symptoms.ts";
 import type { Witnesses } from "./witnesses.ts";

@@ -1,13 +1,13 @@
 /** Notices a rule that holds only because the case that it is about never came up in the search. */
 import { suggestionFor } from "#common/nearest-name";
-import type { Chart } from "../chart.ts";
-import { closureOf, referencesOf } from "../infer/closures.ts";
-import { identifiersIn } from "../infer/functions.ts";
-import { attempt } from "../infer/recording-proxy.ts";
-import { bare, nameOf, namesAlong, nodesIn, parseFunction, readable, resultsOf, type Syntax } from "../infer/syntax.ts";
-import type { Rule } from "../invariants/rules.ts";
-import type { Arrival } from "../invariants/trail.ts";
-import { matches } from "../plan/declared.ts";
+import type { Chart } from "../engine/chart.ts";
+import { closureOf, referencesOf } from "../engine/closures.ts";
+import { identifiersIn } from "../engine/functions.ts";
+import { attempt } from "../engine/recording-proxy.ts";
+import { bare, nameOf, namesAlong, nodesIn, parseFunction, readable, resultsOf, type Syntax } from "../engine/syntax.ts";
+import type { Rule } from "./rules.ts";
+import type { Arrival } from "./trail.ts";
+import { matches } from "../engine/declared.ts";
 import type { Fault } from "./finding.ts";
 import { mistake } from "./mistakes/parts.ts";
 import { brokenRule } from "./symptoms.ts";

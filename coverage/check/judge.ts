@@ -1,9 +1,9 @@
 /** Names the reasons why a real run may not have a fault that a sequence shows. A fault without any is confirmed. */
 import { types } from "node:util";
 import { isBuiltInAction, isPromiseLogic, namesOtherActors } from "#common/xstate-internals";
-import { isStub, nodesBelow, operandsOf, parseStubs, resolveGuard, type TransitionInfo } from "../chart.ts";
-import { frozenUses } from "../freeze.ts";
-import { Checkpoint } from "../in-place.ts";
+import { isStub, nodesBelow, operandsOf, parseStubs, resolveGuard, type TransitionInfo } from "../engine/chart.ts";
+import { frozenUses } from "../engine/freeze.ts";
+import { Checkpoint } from "../engine/in-place.ts";
 import {
   builtinOf,
   computingFunctions,
@@ -12,20 +12,20 @@ import {
   isPlaceholder,
   namesIn,
   partsOfGuard,
-} from "../infer/functions.ts";
+} from "../engine/functions.ts";
 import { outsideGuards, outsideTest } from "../infer/outside.ts";
-import { attempt, isPlain } from "../infer/recording-proxy.ts";
+import { attempt, isPlain } from "../engine/recording-proxy.ts";
 import { nodesAround, type SourceFile } from "../infer/source-file.ts";
-import { parseFunction } from "../infer/syntax.ts";
-import { observing } from "../invariants/evaluate.ts";
-import type { Move } from "../invariants/moves.ts";
-import { endOf } from "../invariants/rules.ts";
-import { type Arrival, lastOf, type Trail } from "../invariants/trail.ts";
-import { activeTransitions, declaredFor, matches } from "../plan/declared.ts";
+import { parseFunction } from "../engine/syntax.ts";
+import { observing } from "../engine/evaluate.ts";
+import type { Move } from "./moves.ts";
+import { endOf } from "./rules.ts";
+import { type Arrival, lastOf, type Trail } from "./trail.ts";
+import { activeTransitions, declaredFor, matches } from "../engine/declared.ts";
 import type { Graph } from "../plan/explore.ts";
-import { defaultCase, sendable } from "../plan/inputs.ts";
-import { keyOf } from "../values.ts";
-import { liveChildren, logicOf, messageOf, outcomeEvent, type Step, type World } from "../world.ts";
+import { defaultCase, sendable } from "../engine/inputs.ts";
+import { keyOf } from "../engine/values.ts";
+import { liveChildren, logicOf, messageOf, outcomeEvent, type Step, type World } from "../engine/world.ts";
 import { derivedFields, isOwnMiss } from "./derived-fields.ts";
 import { ContextReads, fallenThrough, isTextOrNumber, refusedFields } from "./fall-through.ts";
 import { Payloads, type Read, takeWatched } from "./payloads.ts";

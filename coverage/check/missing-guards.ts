@@ -1,6 +1,6 @@
 /** Finds the names of guards that have no implementation. XState throws when it evaluates one. */
 import { suggestionFor } from "#common/nearest-name";
-import { type Chart, guardNamesIn, resolveGuard } from "../chart.ts";
+import { type Chart, guardNamesIn, resolveGuard } from "../engine/chart.ts";
 import type { Fault } from "./finding.ts";
 
 function missingGuards({ transitions, machine, guardOf }: Chart): { name: string; transition: string }[] {

@@ -1,11 +1,11 @@
 /** Finds a step that moves the date of a pending `at`. The timer keeps its deadline, so it fires at the old date. */
 import { isDated, stepTime } from "#common/time-marks";
-import { activePaths, type Chart, nodesBelow, pathOf } from "../chart.ts";
-import { epochMs, freeze } from "../freeze.ts";
-import { Checkpoint } from "../in-place.ts";
-import { attempt } from "../infer/recording-proxy.ts";
-import type { Arrival } from "../invariants/trail.ts";
-import type { PendingTimer } from "../world.ts";
+import { activePaths, type Chart, nodesBelow, pathOf } from "../engine/chart.ts";
+import { epochMs, freeze } from "../engine/freeze.ts";
+import { Checkpoint } from "../engine/in-place.ts";
+import { attempt } from "../engine/recording-proxy.ts";
+import type { Arrival } from "./trail.ts";
+import type { PendingTimer } from "../engine/world.ts";
 import { causeOf, type Symptom } from "./symptoms.ts";
 
 interface DatedTimer {

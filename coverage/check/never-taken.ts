@@ -1,9 +1,9 @@
 /** Lists the transitions that a search has never taken although it reached their state, with what took their event. */
-import { activePaths, type Chart, isWithin, type TransitionInfo } from "../chart.ts";
-import { describeTransition } from "../emit/transition-names.ts";
-import type { Arrival } from "../invariants/trail.ts";
-import { matches } from "../plan/declared.ts";
-import { Proofs } from "../plan/proofs.ts";
+import { activePaths, type Chart, isWithin, type TransitionInfo } from "../engine/chart.ts";
+import { describeTransition } from "../engine/transition-names.ts";
+import type { Arrival } from "./trail.ts";
+import { matches } from "../engine/declared.ts";
+import { Proofs } from "../engine/proofs.ts";
 import type { Fault } from "./finding.ts";
 
 interface Sightings {

@@ -1,16 +1,16 @@
 /** Finds out which fields of made-up payloads a sequence reads, and whether their values are well-formed. */
-import { copyPlain } from "../in-place.ts";
+import { copyPlain } from "../engine/in-place.ts";
 import { type Declared, declaredAt, declaredTypes } from "../infer/declared-types.ts";
-import { spy } from "../infer/recording-proxy.ts";
+import { spy } from "../engine/recording-proxy.ts";
 import { valueAt } from "../infer/samples.ts";
 import type { SourceFile } from "../infer/source-file.ts";
-import type { Move } from "../invariants/moves.ts";
-import { type Arrival, type Trail, withCurrentChild } from "../invariants/trail.ts";
+import type { Move } from "./moves.ts";
+import { type Arrival, type Trail, withCurrentChild } from "./trail.ts";
 import type { Graph } from "../plan/explore.ts";
-import { defaultCase } from "../plan/inputs.ts";
-import { tagOf } from "../values.ts";
-import { type AnyEvent, liveChildren, outcomeEvent, type Step, type World } from "../world.ts";
-import { namesClass } from "../infer/error-classes.ts";
+import { defaultCase } from "../engine/inputs.ts";
+import { tagOf } from "../engine/values.ts";
+import { type AnyEvent, liveChildren, outcomeEvent, type Step, type World } from "../engine/world.ts";
+import { namesClass } from "../engine/error-classes.ts";
 
 export interface Read {
   /** The field, such as `amount of PAY`. */

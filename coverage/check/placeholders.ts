@@ -1,10 +1,10 @@
 /** Recognises the named implementations that only stand in for those that the application provides later. */
 import type { AnyStateMachine } from "xstate";
 import { isBuiltInAction } from "#common/xstate-internals";
-import { calleeOf } from "../infer/closures.ts";
-import { builtinOf, identifiersIn } from "../infer/functions.ts";
-import { isPlain } from "../infer/recording-proxy.ts";
-import { bare, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../infer/syntax.ts";
+import { calleeOf } from "../engine/closures.ts";
+import { builtinOf, identifiersIn } from "../engine/functions.ts";
+import { isPlain } from "../engine/recording-proxy.ts";
+import { bare, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../engine/syntax.ts";
 import { partsOf, usedActions } from "./mistakes/parts.ts";
 
 const maxDepth = 2;

@@ -1,7 +1,7 @@
 /** Says how much of a chart a search has reached, and what stood in its way. */
-import type { Chart } from "../chart.ts";
-import { describeTransition } from "../emit/transition-names.ts";
-import { Proofs } from "../plan/proofs.ts";
+import type { Chart } from "../engine/chart.ts";
+import { describeTransition } from "../engine/transition-names.ts";
+import { Proofs } from "../engine/proofs.ts";
 
 export interface Reach {
   /** The number of the chart's states that were active in some step. */

@@ -1,8 +1,8 @@
 /** Decides from a promise's source whether it can be rejected. */
 import { TextDecoder, TextEncoder, types } from "node:util";
-import { dateAt } from "../freeze.ts";
-import { type Reference, referencesOf } from "../infer/closures.ts";
-import { bare, childrenOf, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../infer/syntax.ts";
+import { dateAt } from "../engine/freeze.ts";
+import { type Reference, referencesOf } from "../engine/closures.ts";
+import { bare, childrenOf, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../engine/syntax.ts";
 
 const maxDepth = 4;
 

@@ -3,10 +3,10 @@
  */
 import type { AnyStateMachine } from "xstate";
 import { isBuiltInGuard } from "#common/xstate-internals";
-import { chainsIn } from "../infer/closures.ts";
-import { computingFunctions, identifiersIn } from "../infer/functions.ts";
-import { isPlain } from "../infer/recording-proxy.ts";
-import { nameOf, nodesIn, parseFunction, resultsOf } from "../infer/syntax.ts";
+import { chainsIn } from "../engine/closures.ts";
+import { computingFunctions, identifiersIn } from "../engine/functions.ts";
+import { isPlain } from "../engine/recording-proxy.ts";
+import { nameOf, nodesIn, parseFunction, resultsOf } from "../engine/syntax.ts";
 import { partsOf } from "./mistakes/parts.ts";
 
 export interface Relevant {

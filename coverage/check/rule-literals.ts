@@ -1,10 +1,10 @@
 /** Adds inputs with the literals of a model's rules, because a rule often names a value that no guard compares. */
-import { referencesOf } from "../infer/closures.ts";
-import { isPlain } from "../infer/recording-proxy.ts";
-import { literalsIn, nameOf, namesAlong, nodesIn, parseFunction } from "../infer/syntax.ts";
-import { listRules } from "../invariants/rules.ts";
-import type { AnyModel, Outcome } from "../model.ts";
-import { defaultCase, sendable } from "../plan/inputs.ts";
+import { referencesOf } from "../engine/closures.ts";
+import { isPlain } from "../engine/recording-proxy.ts";
+import { literalsIn, nameOf, namesAlong, nodesIn, parseFunction } from "../engine/syntax.ts";
+import { listRules } from "./rules.ts";
+import type { AnyModel, Outcome } from "../engine/model.ts";
+import { defaultCase, sendable } from "../engine/inputs.ts";
 
 const maxOutcomes = 24;
 const maxDepth = 3;

@@ -1,10 +1,10 @@
 /** Finds the states that a rule names and the chart lacks. Such a rule usually holds for the wrong reason. */
-import { activePaths, type Chart } from "../chart.ts";
-import { referencesOf } from "../infer/closures.ts";
-import { bare, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../infer/syntax.ts";
-import { failureOf } from "../invariants/evaluate.ts";
-import type { Rule } from "../invariants/rules.ts";
-import type { World } from "../world.ts";
+import { activePaths, type Chart } from "../engine/chart.ts";
+import { referencesOf } from "../engine/closures.ts";
+import { bare, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../engine/syntax.ts";
+import { failureOf } from "../engine/evaluate.ts";
+import type { Rule } from "./rules.ts";
+import type { World } from "../engine/world.ts";
 import type { Fault } from "./finding.ts";
 
 /** Lists the state values in a rule's source: the arguments of `matches`, and what it compares with `value`. */

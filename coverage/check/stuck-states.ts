@@ -7,12 +7,12 @@ import {
   runTogether,
   type StateInfo,
   type TransitionInfo,
-} from "../chart.ts";
-import { actionsAround, partsOfGuard } from "../infer/functions.ts";
-import { parseFunction } from "../infer/syntax.ts";
-import { Frontier } from "../invariants/frontier.ts";
-import { isEqual } from "../values.ts";
-import type { World } from "../world.ts";
+} from "../engine/chart.ts";
+import { actionsAround, partsOfGuard } from "../engine/functions.ts";
+import { parseFunction } from "../engine/syntax.ts";
+import { Frontier } from "./frontier.ts";
+import { isEqual } from "../engine/values.ts";
+import type { World } from "../engine/world.ts";
 import { backwards, type Searched } from "./goals.ts";
 import { lineOf } from "./mistakes/parts.ts";
 import { awaitsChild, type Symptom } from "./symptoms.ts";

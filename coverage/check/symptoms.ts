@@ -1,12 +1,12 @@
 /** Recognises the faults that show in one step or one state: crashes, loops, broken invariants and dead ends. */
-import { activePaths, type Chart, leafPaths, type TransitionInfo } from "../chart.ts";
-import type { Move } from "../invariants/moves.ts";
-import { endOf, failureIn, isCrash, isLoop, type Rule } from "../invariants/rules.ts";
-import type { Arrival } from "../invariants/trail.ts";
-import { activeTransitions, declaredFor } from "../plan/declared.ts";
-import { liveChildren, messageOf, outcomeEvent, type Step, type World } from "../world.ts";
+import { activePaths, type Chart, leafPaths, type TransitionInfo } from "../engine/chart.ts";
+import type { Move } from "./moves.ts";
+import { endOf, failureIn, isCrash, isLoop, type Rule } from "./rules.ts";
+import type { Arrival } from "./trail.ts";
+import { activeTransitions, declaredFor } from "../engine/declared.ts";
+import { liveChildren, messageOf, outcomeEvent, type Step, type World } from "../engine/world.ts";
 import type { Fault } from "./finding.ts";
-import { withoutSecretData } from "../secrets.ts";
+import { withoutSecretData } from "../engine/secrets.ts";
 
 export interface Symptom extends Omit<Fault, "test"> {
   /** The world in which the fault shows. */

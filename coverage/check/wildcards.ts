@@ -1,13 +1,13 @@
 /** Deals with the event types that the search invents for wildcards, such as `item.anything` for `item.*`. */
-import { type Chart, originalOf } from "../chart.ts";
+import { type Chart, originalOf } from "../engine/chart.ts";
 import { declaredTypes } from "../infer/declared-types.ts";
-import { actionsAround, computingFunctions, partsOfGuard } from "../infer/functions.ts";
+import { actionsAround, computingFunctions, partsOfGuard } from "../engine/functions.ts";
 import type { Found } from "../infer/infer-model.ts";
 import type { SourceFile } from "../infer/source-file.ts";
-import { parseFunction } from "../infer/syntax.ts";
-import type { Move } from "../invariants/moves.ts";
-import { declaredFor, matches } from "../plan/declared.ts";
-import { defaultCase, sendable } from "../plan/inputs.ts";
+import { parseFunction } from "../engine/syntax.ts";
+import type { Move } from "./moves.ts";
+import { declaredFor, matches } from "../engine/declared.ts";
+import { defaultCase, sendable } from "../engine/inputs.ts";
 
 export const declaredEvents = (file: SourceFile): string[] =>
   [...declaredTypes(file).keys()].filter((type) => sendable(type) === type);

@@ -1,8 +1,8 @@
 /** Keeps the most convincing sequence for each fault that a search meets. */
-import { frozenUses } from "../freeze.ts";
-import type { Visit } from "../invariants/frontier.ts";
-import type { Moves } from "../invariants/moves.ts";
-import { type Arrival, lastOf, routeTo, shrunk, testOf, type Trail, trailOf } from "../invariants/trail.ts";
+import { frozenUses } from "../engine/freeze.ts";
+import type { Visit } from "./frontier.ts";
+import type { Moves } from "./moves.ts";
+import { type Arrival, lastOf, routeTo, shrunk, testOf, type Trail, trailOf } from "./trail.ts";
 import type { Violation } from "../plan/plan.ts";
 import type { Fault } from "./finding.ts";
 import { type Detect, type Judge, replayDoubt, stubDoubt } from "./judge.ts";

@@ -1,10 +1,10 @@
 /** Guesses which states have been renamed since a test file was written, and gives the file's steps the new names. */
-import { isWithin, withAncestors } from "../chart.ts";
+import { isWithin, withAncestors } from "../engine/chart.ts";
 import type { SearchedPlan } from "../plan/plan.ts";
 import { isNamed } from "../run/difference.ts";
-import type { HandlerList } from "./handler-list.ts";
-import { Handlers } from "./handlers.ts";
-import { type Script, type ScriptStep, stepsIn } from "./script.ts";
+import type { HandlerList } from "../suite/handler-list.ts";
+import { Handlers } from "../suite/handlers.ts";
+import { type Script, type ScriptStep, stepsIn } from "../suite/script.ts";
 
 export interface Rename {
   readonly from: string;

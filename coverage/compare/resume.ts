@@ -1,12 +1,12 @@
 /** Builds the world that a failed step should have led to, so that the steps behind it can still be compared. */
-import { activePaths } from "../chart.ts";
-import { isPlain } from "../infer/recording-proxy.ts";
+import { activePaths } from "../engine/chart.ts";
+import { isPlain } from "../engine/recording-proxy.ts";
 import { valueAt } from "../infer/samples.ts";
-import { configurationOf } from "../plan/items.ts";
+import { configurationOf } from "../engine/items.ts";
 import type { SearchedPlan } from "../plan/plan.ts";
 import { repeat } from "../run/run.ts";
-import { isEqual, matches } from "../values.ts";
-import type { Stepper, World } from "../world.ts";
+import { isEqual, matches } from "../engine/values.ts";
+import type { Stepper, World } from "../engine/world.ts";
 
 export type Context = Readonly<Record<string, unknown>>;
 

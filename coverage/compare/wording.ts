@@ -1,8 +1,8 @@
 /** Says what a transition of the current chart does, in the words of a difference. */
-import { type Chart, guardName, type TransitionInfo } from "../chart.ts";
-import { guardOf } from "../emit/transition-names.ts";
+import { type Chart, guardName, type TransitionInfo } from "../engine/chart.ts";
+import { guardOf } from "../engine/transition-names.ts";
 import { type Deviation, outcomeTrigger } from "../run/difference.ts";
-import { quoted } from "../values.ts";
+import { quoted } from "../engine/values.ts";
 
 function triggerOf({ actors }: Chart, { event, definition }: TransitionInfo): string {
   if (event === "") return "always";

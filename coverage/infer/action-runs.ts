@@ -1,10 +1,10 @@
 /** Lets an observer run the functions of a built-in action once more, without any effect on the step. */
 import { isBuiltInGuard, type Resolve, withResolve } from "#common/xstate-internals";
-import { replaceActions, type CollectArgs } from "../actions.ts";
-import { guardName, resolveGuard, type Chart } from "../chart.ts";
-import type { AnyFunction } from "./functions.ts";
-import { ownCode } from "./own-code.ts";
-import { attempt, isPlain } from "./recording-proxy.ts";
+import { replaceActions, type CollectArgs } from "../engine/actions.ts";
+import { guardName, resolveGuard, type Chart } from "../engine/chart.ts";
+import type { AnyFunction } from "../engine/functions.ts";
+import { ownCode } from "../engine/own-code.ts";
+import { attempt, isPlain } from "../engine/recording-proxy.ts";
 
 interface ActionArgs {
   readonly context: unknown;

@@ -3,9 +3,9 @@
  * payload fields that are read, the context fields that they are assigned to, and the context fields that guards depend on.
  */
 import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { nodesBelow, operandsOf, type Chart } from "../chart.ts";
-import { clockReads } from "../freeze.ts";
-import { declaredFor } from "../plan/declared.ts";
+import { nodesBelow, operandsOf, type Chart } from "../engine/chart.ts";
+import { clockReads } from "../engine/freeze.ts";
+import { declaredFor } from "../engine/declared.ts";
 import {
   actionsAround,
   builtinOf,
@@ -14,7 +14,7 @@ import {
   literalsOfGuard,
   syntaxOfMachine,
   type AnyFunction,
-} from "./functions.ts";
+} from "../engine/functions.ts";
 import {
   attempt,
   probe,
@@ -27,14 +27,14 @@ import {
   useAt,
   type Use,
   type Uses,
-} from "./recording-proxy.ts";
+} from "../engine/recording-proxy.ts";
 import type { FieldWrite } from "./relevant-context.ts";
 import { declaredAt, declaredTypes, mayHaveMore, numericNames, type Declared } from "./declared-types.ts";
 import { Defaults } from "./defaults.ts";
 import { Template, valueAt } from "./samples.ts";
 import { nodesAround, type SourceFile } from "./source-file.ts";
-import { literalsIn, namesAlong } from "./syntax.ts";
-import type { Stepper, World } from "../world.ts";
+import { literalsIn, namesAlong } from "../engine/syntax.ts";
+import type { Stepper, World } from "../engine/world.ts";
 
 /** An input of the search, without its payload. `key` identifies its payload cases: an event type, or `xstate.done save`. */
 export interface SearchMove {

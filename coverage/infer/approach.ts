@@ -3,7 +3,7 @@
  * ready. It is a best-first width search: it continues from the state in which the guard got furthest, and keeps only the states
  * that show something new, in the guard's comparisons or in the context.
  */
-import { configurationOf } from "../plan/items.ts";
+import { configurationOf } from "../engine/items.ts";
 import type { Executor, Reached } from "./executor.ts";
 import type { Action } from "./inferred-cases.ts";
 import type { Comparison } from "./tracer.ts";

@@ -3,7 +3,7 @@
  * the syntax trees and runs no type checker, so a computed type, such as `z.infer<typeof schema>`, remains unknown.
  */
 import { nodesOfFile, type SourceFile } from "./source-file.ts";
-import { bare, nameOf, namesAlong, type Syntax } from "./syntax.ts";
+import { bare, nameOf, namesAlong, type Syntax } from "../engine/syntax.ts";
 
 export interface Declared {
   readonly kind: "text" | "number" | "flag" | "date" | "list" | "object";

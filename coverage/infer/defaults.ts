@@ -2,8 +2,8 @@
  * Chooses the default values of payload fields. No two fields of a machine get the same string or number, so that a test notices a
  * mixed-up field, and so that the search recognises a field in the operands of a comparison.
  */
-import { dateAt, epochMs } from "../freeze.ts";
-import { shortHash } from "../values.ts";
+import { dateAt, epochMs } from "../engine/freeze.ts";
+import { shortHash } from "../engine/values.ts";
 
 const people = ["Ann", "Bob", "Cem", "Dia", "Eve", "Finn", "Gus", "Hana", "Ida", "Jon"];
 const person = (n: number): string =>

@@ -1,23 +1,23 @@
 /** Executes the steps of the payload search on a traced copy of the chart. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
-import { stubChecks, type Check } from "../actions.ts";
-import { originalOf, readChart, type Chart, type GuardRun, type TransitionInfo } from "../chart.ts";
-import { clockReads } from "../freeze.ts";
-import { defineModel } from "../define-model.ts";
-import { type Rules } from "../model.ts";
-import { declaredFor, matches } from "../plan/declared.ts";
-import { sendable } from "../plan/inputs.ts";
-import { liveChildren, nextDueMs, outcomeEvent, Stepper, type AnyEvent, type Step, type World } from "../world.ts";
+import { stubChecks, type Check } from "../engine/actions.ts";
+import { originalOf, readChart, type Chart, type GuardRun, type TransitionInfo } from "../engine/chart.ts";
+import { clockReads } from "../engine/freeze.ts";
+import { defineModel } from "../engine/define-model.ts";
+import { type Rules } from "../engine/model.ts";
+import { declaredFor, matches } from "../engine/declared.ts";
+import { sendable } from "../engine/inputs.ts";
+import { liveChildren, nextDueMs, outcomeEvent, Stepper, type AnyEvent, type Step, type World } from "../engine/world.ts";
 import { startMove, UsageAnalysis, type SearchMove } from "./analyze-usage.ts";
-import { isEqual } from "../values.ts";
-import { literalsOfGuard, type AnyFunction } from "./functions.ts";
+import { isEqual } from "../engine/values.ts";
+import { literalsOfGuard, type AnyFunction } from "../engine/functions.ts";
 import type { SourceFile } from "./source-file.ts";
 import { Cases, type Action } from "./inferred-cases.ts";
-import { attempt, join, probe, recordingProxy, spy, useAt } from "./recording-proxy.ts";
+import { attempt, join, probe, recordingProxy, spy, useAt } from "../engine/recording-proxy.ts";
 import { Tracer, type Comparison } from "./tracer.ts";
-import { failureOf, type Invariant, type Invariants, observing } from "../invariants/evaluate.ts";
-import type { Secrets } from "../secrets.ts";
-import { classField, giveClasses } from "./error-classes.ts";
+import { failureOf, type Invariant, type Invariants, observing } from "../engine/evaluate.ts";
+import type { Secrets } from "../engine/secrets.ts";
+import { classField, giveClasses } from "../engine/error-classes.ts";
 
 /** A state that the search has reached. The chain of parents is the route to it. */
 export interface Reached {

@@ -1,12 +1,12 @@
 /** The inferred cases: event payloads, actor outcomes and machine inputs. Each case is named after the values that distinguish it. */
-import { formatStubs, type Decisions } from "../chart.ts";
-import { caseName, type Trait } from "../emit/case-names.ts";
-import type { Outcome } from "../model.ts";
-import { defaultCase } from "../plan/inputs.ts";
-import { Expression, keyOf, literal, withText } from "../values.ts";
+import { formatStubs, type Decisions } from "../engine/chart.ts";
+import { caseName, type Trait } from "./case-names.ts";
+import type { Outcome } from "../engine/model.ts";
+import { defaultCase } from "../engine/inputs.ts";
+import { Expression, keyOf, literal, withText } from "../engine/values.ts";
 import { startMove, type SearchMove, type UsageAnalysis } from "./analyze-usage.ts";
 import { valueAt, type Samples, type Template } from "./samples.ts";
-import { classField, errorLike, namesClass } from "./error-classes.ts";
+import { classField, errorLike, namesClass } from "../engine/error-classes.ts";
 
 /** A payload: the template's default values, except for `samples`. A case keeps its template when more fields are discovered. */
 export interface Case {

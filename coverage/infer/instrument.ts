@@ -2,8 +2,8 @@
  * Rewrites a function so that it reports the operands of its comparisons, as coverage-guided fuzzers do. The rewritten copy gets the
  * variables of the original's closure from V8's inspector, so the user's files need no loader hook.
  */
-import { closureOf } from "./closures.ts";
-import { bare, childrenOf, nameOf, namesAlong, nodesIn, parseFunction, readable, type Syntax } from "./syntax.ts";
+import { closureOf } from "../engine/closures.ts";
+import { bare, childrenOf, nameOf, namesAlong, nodesIn, parseFunction, readable, type Syntax } from "../engine/syntax.ts";
 
 /**
  * How the truthiness of a value is used:

@@ -2,13 +2,13 @@
 import { createActor } from "quorate-xstate";
 import type { AnyStateMachine } from "xstate";
 import { observeNewMachines } from "#common/xstate-internals";
-import { probe, recordingProxy, type Uses } from "./recording-proxy.ts";
+import { probe, recordingProxy, type Uses } from "../engine/recording-proxy.ts";
 import { Executor } from "./executor.ts";
 import { findModelIn, type FindOptions } from "./infer-model.ts";
 import { Template, valueAt, type Samples } from "./samples.ts";
-import { isMachine } from "../model.ts";
-import { prototypesOf } from "../xstate-copies.ts";
-import { framesIn } from "../project/user-frames.ts";
+import { isMachine } from "../engine/model.ts";
+import { prototypesOf } from "../engine/xstate-copies.ts";
+import { framesIn } from "../engine/user-frames.ts";
 
 /** The loader runs an import inside its importer, so the frames below the loader are those of other files. */
 const importers = /\n[^\n]*[\\/]project[\\/]loader[\\/]modules\.[jt]s:.*/s;

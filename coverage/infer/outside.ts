@@ -5,15 +5,15 @@
  */
 import { types } from "node:util";
 import type { AnyStateMachine } from "xstate";
-import type { Chart } from "../chart.ts";
+import type { Chart } from "../engine/chart.ts";
 import { builtinAt } from "../side-effects/calls.ts";
-import { type Reference, referencesOf } from "./closures.ts";
-import { identifiersIn, namesIn, partsOfGuard, syntaxOfMachine } from "./functions.ts";
-import { nameOf, namesAlong, nodesIn, ownNodesOf, parseFunction, type Syntax } from "./syntax.ts";
+import { type Reference, referencesOf } from "../engine/closures.ts";
+import { identifiersIn, namesIn, partsOfGuard, syntaxOfMachine } from "../engine/functions.ts";
+import { nameOf, namesAlong, nodesIn, ownNodesOf, parseFunction, type Syntax } from "../engine/syntax.ts";
 import { isBuiltInGuard } from "#common/xstate-internals";
 import { isClock } from "#common/time-marks";
-import type { Secrets } from "../secrets.ts";
-import { hasText, isSet } from "../values.ts";
+import type { Secrets } from "../engine/secrets.ts";
+import { hasText, isSet } from "../engine/values.ts";
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(" "));
 const pureGlobals =

@@ -2,7 +2,7 @@
  * Finds the context fields that affect a machine's behaviour: the fields that guards and delays read, and the fields that those are
  * computed from. Exploration ignores the other fields, which would only multiply equivalent states.
  */
-import { isActorRef, tagOf } from "../values.ts";
+import { isActorRef, tagOf } from "../engine/values.ts";
 
 /** A context field that an action assigns, and the context paths that the assigned value depends on. */
 export interface FieldWrite {

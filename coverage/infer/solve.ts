@@ -1,8 +1,8 @@
 /** Derives new values for a payload field from the operands of a comparison, so that the comparison gives another result. */
-import { dateAt, epochMs } from "../freeze.ts";
-import { copyPlain } from "../in-place.ts";
-import { isEqual, isLong, isMap, isSet, isWritable, tagOf } from "../values.ts";
-import { attempt, isPlain } from "./recording-proxy.ts";
+import { dateAt, epochMs } from "../engine/freeze.ts";
+import { copyPlain } from "../engine/in-place.ts";
+import { isEqual, isLong, isMap, isSet, isWritable, tagOf } from "../engine/values.ts";
+import { attempt, isPlain } from "../engine/recording-proxy.ts";
 import { structured, type PayloadSlot } from "./samples.ts";
 import type { Comparison } from "./tracer.ts";
 

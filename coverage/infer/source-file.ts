@@ -1,5 +1,5 @@
 /** The source files of a machine, as far as the search reads them. */
-import { nodesIn, parseFile, type Syntax } from "./syntax.ts";
+import { nodesIn, parseFile, type Syntax } from "../engine/syntax.ts";
 
 /** A source file of JavaScript or TypeScript. */
 export interface SourceFile {

@@ -2,11 +2,11 @@
  * Derives the payloads that suit one state: a player who has not joined yet, the id of each one who has, or a card on the board. A
  * step's comparisons show which values of the context each field is matched against.
  */
-import { keyOf } from "../values.ts";
+import { keyOf } from "../engine/values.ts";
 import type { SearchMove } from "./analyze-usage.ts";
 import type { Executor, Reached } from "./executor.ts";
 import type { Case } from "./inferred-cases.ts";
-import { attempt, isPlain } from "./recording-proxy.ts";
+import { attempt, isPlain } from "../engine/recording-proxy.ts";
 import { valueAt, type PayloadSlot, type Sample } from "./samples.ts";
 import { replacements } from "./solve.ts";
 import type { Comparison } from "./tracer.ts";

@@ -5,13 +5,13 @@
 import { createRequire } from "node:module";
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import type * as XStateGraph from "xstate/graph";
-import { leafPaths, withAncestors } from "../chart.ts";
-import { beat } from "../heartbeat.ts";
-import { attempt } from "../infer/recording-proxy.ts";
+import { leafPaths, withAncestors } from "../engine/chart.ts";
+import { beat } from "../engine/heartbeat.ts";
+import { attempt } from "../engine/recording-proxy.ts";
 import { Walk, type SearchedPlan, type PlanTest } from "../plan/plan.ts";
-import { RepeatableRandom } from "../random.ts";
-import { keyOf } from "../values.ts";
-import { messageOf, nextDueMs, type AnyEvent } from "../world.ts";
+import { RepeatableRandom } from "../engine/random.ts";
+import { keyOf } from "../engine/values.ts";
+import { messageOf, nextDueMs, type AnyEvent } from "../engine/world.ts";
 import { abstractOf, type Graph, type GraphStart } from "../plan/explore.ts";
 
 export interface Suite {

@@ -3,8 +3,8 @@
  * merely matches the original in all explored steps does not count as equivalent.
  */
 import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { matches } from "../plan/declared.ts";
-import { isTransient } from "../record/cells.ts";
+import { matches } from "../engine/declared.ts";
+import { isTransient } from "../engine/cells.ts";
 
 /** Returns the reason why deleting a transition cannot change behaviour, or an empty string if there is no proof. */
 export function proveDeletionEquivalent(deleted: AnyTransitionDefinition): string {

@@ -1,10 +1,10 @@
 /** Generates mutants: copies of a chart with one fault each. A suite that misses a mutant would miss the same real fault. */
 import { not } from "quorate-xstate";
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { definitionsOf, nameTransition, nodesBelow, pathOf, type EditNodes } from "../chart.ts";
+import { definitionsOf, nameTransition, nodesBelow, pathOf, type EditNodes } from "../engine/chart.ts";
 import { proveTransient, proveDeletionEquivalent } from "./equivalent.ts";
-import { matches } from "../plan/declared.ts";
-import { item } from "../plan/items.ts";
+import { matches } from "../engine/declared.ts";
+import { item } from "../engine/items.ts";
 
 export const operators = [
   "transition deleted",

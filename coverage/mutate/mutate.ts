@@ -1,15 +1,15 @@
 /** Mutation testing: measures the share of mutants that a suite distinguishes from the original chart. */
-import { activePaths, readChart, type Chart } from "../chart.ts";
+import { activePaths, readChart, type Chart } from "../engine/chart.ts";
 import { baselineSuites, type Suite } from "./baselines.ts";
 import type { GraphEdge } from "../plan/explore.ts";
-import type { Input } from "../plan/inputs.ts";
-import { criterionOf, item } from "../plan/items.ts";
-import type { AnyModel } from "../model.ts";
+import type { Input } from "../engine/inputs.ts";
+import { criterionOf, item } from "../engine/items.ts";
+import type { AnyModel } from "../engine/model.ts";
 import { mutantsOf, operators, type Mutant, type Operator } from "./mutants.ts";
 import { expectationOf, type SearchedPlan, type PlanTest } from "../plan/plan.ts";
 import { firstDifference } from "../run/run.ts";
-import { isEqual } from "../values.ts";
-import { Stepper, type World } from "../world.ts";
+import { isEqual } from "../engine/values.ts";
+import { Stepper, type World } from "../engine/world.ts";
 
 export interface Survivor {
   readonly operator: Operator;

@@ -4,17 +4,17 @@
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { type Defined, definedFields } from "#common/options";
-import { usualCriteria, type Criterion } from "../criteria.ts";
-import type { Chart } from "../chart.ts";
-import { parseStubs, readChart } from "../chart.ts";
-import { Inputs, type Input } from "./inputs.ts";
-import { configurationOf, itemsOf } from "./items.ts";
-import type { AnyModel, Limits } from "../model.ts";
+import { usualCriteria, type Criterion } from "../engine/criteria.ts";
+import type { Chart } from "../engine/chart.ts";
+import { parseStubs, readChart } from "../engine/chart.ts";
+import { Inputs, type Input } from "../engine/inputs.ts";
+import { configurationOf, itemsOf } from "../engine/items.ts";
+import type { AnyModel, Limits } from "../engine/model.ts";
 import { project } from "../infer/relevant-context.ts";
 import { Tracer } from "../infer/tracer.ts";
-import { withoutSecretData } from "../secrets.ts";
-import { keyOf } from "../values.ts";
-import { liveChildren, messageOf, Stepper, type Step, type World } from "../world.ts";
+import { withoutSecretData } from "../engine/secrets.ts";
+import { keyOf } from "../engine/values.ts";
+import { liveChildren, messageOf, Stepper, type Step, type World } from "../engine/world.ts";
 
 export interface GraphNode {
   readonly key: string;

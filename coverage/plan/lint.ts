@@ -1,8 +1,8 @@
 /** Lists the provable defects of a chart: states and transitions that are unreachable, and transitions that do nothing. */
 import type { AnyStateNode } from "xstate";
-import type { Chart, TransitionInfo } from "../chart.ts";
-import { matches } from "./declared.ts";
-import type { Proofs } from "./proofs.ts";
+import type { Chart, TransitionInfo } from "../engine/chart.ts";
+import { matches } from "../engine/declared.ts";
+import type { Proofs } from "../engine/proofs.ts";
 
 export interface Defect {
   readonly kind: "unreachable" | "no-effect";

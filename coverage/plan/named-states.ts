@@ -1,8 +1,8 @@
 /** The states that the options `fromState` and `toState` name. */
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, StateValue } from "xstate";
-import { activePaths, nodesBelow, pathOf } from "../chart.ts";
-import type { GivenState } from "../given-state.ts";
-import { checkNames } from "../known-names.ts";
+import { activePaths, nodesBelow, pathOf } from "../engine/chart.ts";
+import type { GivenState } from "../engine/given-state.ts";
+import { checkNames } from "../engine/known-names.ts";
 
 /** The path of a state, such as `form.sent`, or a snapshot. Without a context, the machine's initial one is used. */
 export type FromState =

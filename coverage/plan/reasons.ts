@@ -1,12 +1,12 @@
 /** Explains why an item is not covered. Without a proof that the chart is at fault, the reason names the model option to fill in. */
 import type { AnyStateNode } from "xstate";
-import { guardName, type TransitionInfo } from "../chart.ts";
-import { identifiersIn, syntaxOfGuard } from "../infer/functions.ts";
-import { literal } from "../values.ts";
-import { matches } from "./declared.ts";
+import { guardName, type TransitionInfo } from "../engine/chart.ts";
+import { identifiersIn, syntaxOfGuard } from "../engine/functions.ts";
+import { literal } from "../engine/values.ts";
+import { matches } from "../engine/declared.ts";
 import type { FailedStep, Graph } from "./explore.ts";
-import { criterionOf, item } from "./items.ts";
-import type { Proofs } from "./proofs.ts";
+import { criterionOf, item } from "../engine/items.ts";
+import type { Proofs } from "../engine/proofs.ts";
 
 export interface Reason {
   readonly reason: string;

@@ -2,11 +2,11 @@
  * Tests the steps that start a pending timer again, as for an idle timeout or a debounce. The other tests take them
  * before any time has passed, when the old timer and the new one would fire together.
  */
-import { isNoise } from "../run/known-behaviour.ts";
-import { isEqual } from "../values.ts";
-import type { PendingTimer, World } from "../world.ts";
+import { isNoise } from "../engine/known-behaviour.ts";
+import { isEqual } from "../engine/values.ts";
+import type { PendingTimer, World } from "../engine/world.ts";
 import type { Graph } from "./explore.ts";
-import { briefPause, canPause } from "./inputs.ts";
+import { briefPause, canPause } from "../engine/inputs.ts";
 import { type SearchedPlan, type PlanOptions, type PlanTest, Walk } from "./plan.ts";
 
 /** A test lets at most this many timers fire while it waits for the restarted one. */

@@ -1,14 +1,15 @@
 /** Plans the shortest path to a state. */
 import type { AnyMachineSnapshot } from "xstate";
 import { QuorateError } from "#common/errors";
-import { activePaths } from "../chart.ts";
-import { usualCriteria } from "../criteria.ts";
-import type { AnyModel } from "../model.ts";
-import { quoted } from "../values.ts";
+import { activePaths } from "../engine/chart.ts";
+import { usualCriteria } from "../engine/criteria.ts";
+import type { AnyModel } from "../engine/model.ts";
+import { quoted } from "../engine/values.ts";
 import { coverageOf } from "./cover.ts";
 import { Graph } from "./explore.ts";
 import { checkStates, type ToState } from "./named-states.ts";
-import { type KeptTest, reachableItems, type SearchedPlan, type SearchOptions, Walk } from "./plan.ts";
+import type { KeptTest } from "../engine/inputs.ts";
+import { reachableItems, type SearchedPlan, type SearchOptions, Walk } from "./plan.ts";
 
 /** Lists the shortest explored way to each abstract state that passes `isGoal`, the shortest first. */
 function* waysTo({ starts, nodes }: Graph, isGoal: Exclude<ToState, string>): Generator<KeptTest> {

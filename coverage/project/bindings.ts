@@ -3,9 +3,9 @@
  * variable is used. eslint-scope does not fit, because it knows neither TypeScript's declarations nor other files.
  */
 import { isBuiltin } from "node:module";
-import { attempt } from "../infer/recording-proxy.ts";
+import { attempt } from "../engine/recording-proxy.ts";
 import { nodesOfFile, type SourceFile } from "../infer/source-file.ts";
-import { childrenOf, nameOf, namesAlong, type Syntax } from "../infer/syntax.ts";
+import { childrenOf, nameOf, namesAlong, type Syntax } from "../engine/syntax.ts";
 import { openSource } from "./source-files.ts";
 
 export type Identifier = Extract<Syntax, { type: "Identifier" }>;

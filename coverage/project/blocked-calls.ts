@@ -1,6 +1,6 @@
 /** Collects the blocked calls of a user's code, each with the line that made it. */
 import type { OnBlocked } from "../side-effects/block.ts";
-import { framesIn } from "./user-frames.ts";
+import { framesIn } from "../engine/user-frames.ts";
 
 /** Returns `file:line` of the innermost frame in the user's own files, or an empty string. */
 function placeIn(stack: string): string {

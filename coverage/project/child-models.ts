@@ -1,9 +1,9 @@
 /** Adds the child machines to those that were loaded from a project's files. */
 import type { AnyStateMachine } from "xstate";
-import { definitionsOf, nameTransition, nodesBelow } from "../chart.ts";
-import { childMachines } from "../children.ts";
-import { defineModel } from "../define-model.ts";
-import { isMachine } from "../model.ts";
+import { definitionsOf, nameTransition, nodesBelow } from "../engine/chart.ts";
+import { childMachines } from "../engine/children.ts";
+import { defineModel } from "../engine/define-model.ts";
+import { isMachine } from "../engine/model.ts";
 import type { SearchedPlan } from "../plan/plan.ts";
 import type { LoadedModel } from "./load.ts";
 

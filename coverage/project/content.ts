@@ -1,10 +1,10 @@
 /** Keeps imported content, such as the questions of a quiz, out of the tests. A corrected word is no new behaviour. */
 import { readFileSync } from "node:fs";
-import { attempt } from "../infer/recording-proxy.ts";
-import { bare, childrenOf, nameOf, nodesIn, parseFile, type Syntax } from "../infer/syntax.ts";
+import { attempt } from "../engine/recording-proxy.ts";
+import { bare, childrenOf, nameOf, nodesIn, parseFile, type Syntax } from "../engine/syntax.ts";
 import { withExpectedValues } from "../plan/expected-values.ts";
 import type { SearchedPlan } from "../plan/plan.ts";
-import { anything, isRecord } from "../values.ts";
+import { anything, isRecord } from "../engine/values.ts";
 
 /** A table has this many rows that are objects or lists, or else this many texts, and this many characters of text. */
 const minTable = { rows: 4, texts: 20, characters: 400 };

@@ -1,22 +1,22 @@
 /** Turns faults into findings: it gives each its file and line, and reads the comment with which an owner accepts it. */
 import { readFileSync } from "node:fs";
 import { dirname, relative, sep } from "node:path";
-import { readChart } from "../chart.ts";
+import { readChart } from "../engine/chart.ts";
 import { unusedCalls, wordsOf } from "../check/discarded.ts";
 import type { Fault, Finding, Subject } from "../check/finding.ts";
-import { nameOf, namesAlong, nodesIn, parseFile, type Syntax } from "../infer/syntax.ts";
-import { attempt } from "../infer/recording-proxy.ts";
-import { sequenceOf } from "../invariants/describe.ts";
-import { type AnyModel, ruleOptions } from "../model.ts";
-import { shortHash } from "../values.ts";
+import { nameOf, namesAlong, nodesIn, parseFile, type Syntax } from "../engine/syntax.ts";
+import { attempt } from "../engine/recording-proxy.ts";
+import { sequenceOf } from "../check/sequences.ts";
+import { type AnyModel, ruleOptions } from "../engine/model.ts";
+import { shortHash } from "../engine/values.ts";
 import { projectOf } from "./folders.ts";
 import type { LoadedModel } from "./load.ts";
 import { scriptFile } from "./loader/assets.ts";
 import { locateMachine, type Places } from "./locate.ts";
 import { judgedAsUsed, type UsedModel, usesAmong } from "./parents.ts";
 import { unsetVariables } from "./unset-variables.ts";
-import { framesIn } from "./user-frames.ts";
-import { withoutSecrets } from "../secrets.ts";
+import { framesIn } from "../engine/user-frames.ts";
+import { withoutSecrets } from "../engine/secrets.ts";
 import { VariableFlow } from "./variable-flow.ts";
 
 /** The id of a finding begins with this text, by which the inspector selects the machine in a file. */

@@ -1,6 +1,6 @@
 /** The options of `quorate coverage FILE...`, and the work on one of its machines. */
-import type { Criterion } from "../criteria.ts";
-import type { EmitOptions } from "../emit/emit.ts";
+import type { Criterion } from "../engine/criteria.ts";
+import type { EmitOptions } from "../suite/emit.ts";
 import type { Progress } from "./search.ts";
 import type { Target } from "./targets.ts";
 import type { Outcome } from "./written.ts";

@@ -1,7 +1,7 @@
 /** Keeps the fields of libraries' objects out of the tests, because any update of a library may change them. */
 import { existsSync, readFileSync } from "node:fs";
 import type { Expectation, SearchedPlan } from "../plan/plan.ts";
-import { anything, isMap, isRecord, isSet, serializedFormOf } from "../values.ts";
+import { anything, isMap, isRecord, isSet, serializedFormOf } from "../engine/values.ts";
 
 /** Lists the names of an object's class and of its base classes. esbuild puts an underscore before some. */
 function classesOf(value: object): string[] {

@@ -5,14 +5,14 @@ import { pathToFileURL } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 import type { AnyStateMachine } from "xstate";
 import { UsageError } from "#common/coded-error";
-import { nodesBelow } from "../chart.ts";
-import { placeOfPath, type Runner, type Source } from "../emit/imports.ts";
-import { seeded } from "../freeze.ts";
+import { nodesBelow } from "../engine/chart.ts";
+import { placeOfPath, type Runner, type Source } from "../suite/imports.ts";
+import { seeded } from "../engine/freeze.ts";
 import { guessArguments, machinesMade, madeIn } from "../infer/machine-factories.ts";
-import { defineModel } from "../define-model.ts";
-import { hasOnlyRules, hasRules, isLostModel, isMachine, isModel, type Model } from "../model.ts";
-import { literal } from "../values.ts";
-import { messageOf } from "../world.ts";
+import { defineModel } from "../engine/define-model.ts";
+import { hasOnlyRules, hasRules, isLostModel, isMachine, isModel, type Model } from "../engine/model.ts";
+import { literal } from "../engine/values.ts";
+import { messageOf } from "../engine/world.ts";
 import { QuorateError } from "#common/errors";
 import { locateError } from "./error-location.ts";
 import { loadedInTime } from "./load-deadline.ts";
@@ -20,8 +20,8 @@ import { importModule, importWatched, isInvalidChart } from "./loader/modules.ts
 import { checkXStateOf } from "./xstate-version.ts";
 import { watchBlocked, whileLoading } from "../side-effects/block.ts";
 import { BlockedCalls } from "./blocked-calls.ts";
-import { watchEnvironment } from "../environment.ts";
-import { noteNames, withoutSecretData } from "../secrets.ts";
+import { watchEnvironment } from "../engine/environment.ts";
+import { noteNames, withoutSecretData } from "../engine/secrets.ts";
 import { namesInSource } from "./public-names.ts";
 import { unsetVariables } from "./unset-variables.ts";
 
@@ -159,7 +159,7 @@ async function loadFile(
   const onSeed = (name: string): void => void seededFiles.add(name).add(path);
   const load = async (needsBrowser: boolean): Promise<Attempt & Awaited<ReturnType<typeof machinesMade>>> => {
     if (needsBrowser) {
-      await import("../browser.ts");
+      await import("../engine/browser-stubs.ts");
       browserFiles.add(path);
     }
     const attempt: Attempt = { needsBrowser, replaced: new Map(), isCompiled: false };

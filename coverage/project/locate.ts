@@ -1,7 +1,7 @@
 /** Finds the file and line that declare each state and transition of a machine. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { definitionsOf, nameTransition } from "../chart.ts";
-import { isPlain } from "../infer/recording-proxy.ts";
+import { definitionsOf, nameTransition } from "../engine/chart.ts";
+import { isPlain } from "../engine/recording-proxy.ts";
 import type { LoadedModel } from "./load.ts";
 import { SourceValues, type Syntax } from "./source-values.ts";
 

@@ -1,16 +1,16 @@
 /** Judges a machine as its parents use it: with what they provide, and without what they handle. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { logicNamed } from "#common/xstate-internals";
-import { definitionsOf, nodesBelow } from "../chart.ts";
+import { definitionsOf, nodesBelow } from "../engine/chart.ts";
 import type { Fault } from "../check/finding.ts";
 import { lineOf } from "../check/mistakes/parts.ts";
-import { childMachines } from "../children.ts";
+import { childMachines } from "../engine/children.ts";
 import { placeOfCreation } from "../infer/machine-factories.ts";
 import { valueAt } from "../infer/samples.ts";
-import { readable } from "../infer/syntax.ts";
-import { isMachine } from "../model.ts";
-import { matches } from "../plan/declared.ts";
-import { isEqual } from "../values.ts";
+import { readable } from "../engine/syntax.ts";
+import { isMachine } from "../engine/model.ts";
+import { matches } from "../engine/declared.ts";
+import { isEqual } from "../engine/values.ts";
 import { shapeOf, withChildren } from "./child-models.ts";
 import { hasOwnModel, type LoadedModel } from "./load.ts";
 

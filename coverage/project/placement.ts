@@ -1,15 +1,15 @@
 /** Chooses the folder and the name of a test file, so that the project's runner finds it. */
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
-import type { Runner } from "../emit/imports.ts";
-import { machineNameIn } from "../emit/read-test-file.ts";
+import type { Runner } from "../suite/imports.ts";
+import { machineNameIn } from "../suite/read-test-file.ts";
 import { foldersAbove, projectOf } from "./folders.ts";
 import type { GenerateOptions } from "./job.ts";
 import { hasOwnModel, safeFileName } from "./load.ts";
 import { reserve, undoIfStopped } from "./provisional-files.ts";
 import type { Target } from "./targets.ts";
 import { listTests } from "./written.ts";
-import { nodesIn, parseFile } from "../infer/syntax.ts";
+import { nodesIn, parseFile } from "../engine/syntax.ts";
 
 const testEnding = /(?:\.(?:unit|node|dom|server|client))?[._-](?:test|spec)\.[cm]?[jt]sx?$/;
 const maxFolders = 12;

@@ -1,9 +1,9 @@
 /** Lists the names in a user's project, which reports must show as they are even if a secret is a part of them. */
 import { readFileSync } from "node:fs";
 import { basename, dirname, relative, resolve, sep } from "node:path";
-import { attempt, isPlain } from "../infer/recording-proxy.ts";
-import { isMachine, type Model } from "../model.ts";
-import type { Names } from "../secrets.ts";
+import { attempt, isPlain } from "../engine/recording-proxy.ts";
+import { isMachine, type Model } from "../engine/model.ts";
+import type { Names } from "../engine/secrets.ts";
 
 const stringsAndComments = /(["'])(?:\\.|(?!\1)[^\\\n])*\1|`(?:\\[^]|[^\\`])*`|\/\/.*|\/\*[^]*?\*\//g;
 const identifiers = /[\p{ID_Start}_$][\p{ID_Continue}$]*/gu;

@@ -1,6 +1,6 @@
 /** Runs a test runner for a limited time, and leaves none of its workers behind. */
 import { spawn, spawnSync } from "node:child_process";
-import { allVariables } from "../environment.ts";
+import { allVariables } from "../engine/environment.ts";
 
 export interface Ended {
   readonly code: number | null;

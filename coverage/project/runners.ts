@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import type { Runner } from "../emit/imports.ts";
+import type { Runner } from "../suite/imports.ts";
 import { foldersAbove, projectOf } from "./folders.ts";
 
 type Installed = Exclude<Runner, "node:test">;

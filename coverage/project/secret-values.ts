@@ -2,8 +2,8 @@
 import { QuorateError } from "#common/errors";
 import { withExpectedValues } from "../plan/expected-values.ts";
 import type { SearchedPlan } from "../plan/plan.ts";
-import { Secrets } from "../secrets.ts";
-import { anything, isRecord, quoted } from "../values.ts";
+import { Secrets } from "../engine/secrets.ts";
+import { anything, isRecord, quoted } from "../engine/values.ts";
 
 function keysIn(value: unknown, seen = new Set<unknown>()): string[] {
   if (seen.has(value) || !(Array.isArray(value) || isRecord(value))) return [];

@@ -2,7 +2,7 @@
  * Skips the generated tests that fail in a new process. Planning cannot foresee them if a machine depends on state
  * outside its context, such as a variable of its module, because the search has changed that state.
  */
-import { writtenTests } from "../emit/emit.ts";
+import { writtenTests } from "../suite/emit.ts";
 import { type SearchedPlan, withFewerSteps } from "../plan/plan.ts";
 
 const remark = "  // This test gave another result in a new process, so it depends on more than context and event.\n";

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { basename, relative } from "node:path";
 import type { AnyNode, Expression, Identifier, Literal } from "acorn";
-import { childrenOf, parseFile as parseProgram } from "../infer/syntax.ts";
+import { childrenOf, parseFile as parseProgram } from "../engine/syntax.ts";
 
 /** A node with the file that it is in. */
 export interface Syntax {

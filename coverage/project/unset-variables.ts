@@ -1,7 +1,7 @@
 /** Names the environment variables that a machine's files read and that are not set, as in a fresh clone. */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { nameOf, nodesIn, parseFile } from "../infer/syntax.ts";
+import { nameOf, nodesIn, parseFile } from "../engine/syntax.ts";
 import { projectOf } from "./folders.ts";
 import { environmentOf } from "./loader/import-meta.ts";
 

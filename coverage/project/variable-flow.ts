@@ -3,7 +3,7 @@
  * does not tell the fields of an object apart, so in doubt a variable counts.
  */
 import { nodesOfFile } from "../infer/source-file.ts";
-import { childrenOf, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../infer/syntax.ts";
+import { childrenOf, nameOf, namesAlong, nodesIn, parseFunction, type Syntax } from "../engine/syntax.ts";
 import {
   Bindings,
   type Identifier,

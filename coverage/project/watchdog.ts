@@ -3,9 +3,9 @@
  * second thread watches the heartbeat, and interrupts the main thread through V8's inspector.
  */
 import { Worker } from "node:worker_threads";
-import { isInStep } from "../freeze.ts";
-import { beat, heartbeats } from "../heartbeat.ts";
-import { framesIn } from "./user-frames.ts";
+import { isInStep } from "../engine/freeze.ts";
+import { beat, heartbeats } from "../engine/heartbeat.ts";
+import { framesIn } from "../engine/user-frames.ts";
 
 /** The seconds that one step may take, and those of other code, such as the top level of a module. */
 export interface Patience {

@@ -9,7 +9,7 @@ import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xst
 import { inertScope, selectTransitions } from "#common/xstate-internals";
 import type { MachineLike } from "#common/xstate-versions";
 import type { TraceRecord } from "#protocol/trace";
-import { definitionsOf, leafPaths, nameTransition, nodesBelow } from "../chart.ts";
+import { definitionsOf, leafPaths, nameTransition, nodesBelow } from "../engine/chart.ts";
 import { ActorPlaces, isSame, type Lifecycle } from "./actor-places.ts";
 
 export interface Nonconformance {

@@ -1,10 +1,10 @@
 /** Formats recorded coverage as text or HTML: the observed share of each machine, and the names of the unobserved items. */
-import { cellSums, cellText, shortEvent, unseenCells, type Cell, type CellTable } from "./cells.ts";
+import { cellSums, cellText, shortEvent, unseenCells, type Cell, type CellTable } from "../engine/cells.ts";
 import type { MachineCoverage } from "./recorder.ts";
-import { style } from "../emit/html-report.ts";
-import { escape } from "../emit/markup.ts";
-import { percent } from "../emit/report.ts";
-import { printable } from "../emit/text-report.ts";
+import { style } from "../report/html-report.ts";
+import { escape } from "../report/markup.ts";
+import { percent } from "../report/report.ts";
+import { printable } from "../engine/printable.ts";
 
 function ratio({ seen, total }: { readonly seen: number; readonly total: number }): string {
   return `${seen} of ${total} (${percent(total === 0 ? 1 : seen / total)})`;

@@ -6,9 +6,9 @@ import type { AnyActorRef, AnyStateMachine, InspectionEvent, AnyMachineSnapshot 
 import { transitionsTaken } from "#common/xstate-internals";
 import type { InspectionEventLike, MachineLike } from "#common/xstate-versions";
 import type { TraceRecord } from "#protocol/trace";
-import { leafPaths, nameTransition, readChart, withAncestors, type Chart } from "../chart.ts";
-import { cellTable, type CellTable, type EmptyCell } from "./cells.ts";
-import { describeTransition } from "../emit/transition-names.ts";
+import { leafPaths, nameTransition, readChart, withAncestors, type Chart } from "../engine/chart.ts";
+import { cellTable, type CellTable, type EmptyCell } from "../engine/cells.ts";
+import { describeTransition } from "../engine/transition-names.ts";
 import { withoutPreempted } from "#common/xstate-conflicts";
 
 /** The counts of one machine, as JSON data that can be saved and merged. */

@@ -2,7 +2,7 @@
  * The changes of a context by path, as in `{ "players.1.score": 3, "log.length": 0 }`. A generated test lists them for
  * each step, and everything that it does not list must be unchanged.
  */
-import { anything, isEqual, isMap, isRecord, matches } from "../values.ts";
+import { anything, isEqual, isMap, isRecord, matches } from "../engine/values.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 export type Change = readonly [path: string, value: unknown];

@@ -1,11 +1,11 @@
 /** Says in words how a step differs from what a test expects. Failing tests and the command use the same sentences. */
 import { inspect } from "node:util";
-import { activePaths, type Chart, isWithin, leafPaths, runTogether, type TransitionInfo } from "../chart.ts";
-import { guardOf } from "../emit/transition-names.ts";
-import { matches as matchesEvent } from "../plan/declared.ts";
-import { Secrets } from "../secrets.ts";
-import { isRecord, matches, quoted } from "../values.ts";
-import type { PendingTimer, Step, World } from "../world.ts";
+import { activePaths, type Chart, isWithin, leafPaths, runTogether, type TransitionInfo } from "../engine/chart.ts";
+import { guardOf } from "../engine/transition-names.ts";
+import { matches as matchesEvent } from "../engine/declared.ts";
+import { Secrets } from "../engine/secrets.ts";
+import { isRecord, matches, quoted } from "../engine/values.ts";
+import type { PendingTimer, Step, World } from "../engine/world.ts";
 
 /** A difference between a test file and the chart. */
 export interface Difference {

@@ -2,7 +2,7 @@
  * The fields that a context had, at any depth, when its tests were written. The tests ignore all others, so that a new
  * field fails none of them. Arrays, maps and sets add no level: the fields of their elements count as theirs.
  */
-import { isEqual, isMap, isRecord, isSet } from "../values.ts";
+import { isEqual, isMap, isRecord, isSet } from "../engine/values.ts";
 
 /** Field names, with an object for those that have fields themselves: `["turn", { players: ["id", "score"] }]`. */
 export type Fields = readonly (string | { readonly [name: string]: Fields })[];

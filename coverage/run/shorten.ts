@@ -1,5 +1,5 @@
 /** Shrinks a failing test to fewer steps, so that the failure is easier to read and to reproduce by hand. */
-import { configurationOf } from "../plan/items.ts";
+import { configurationOf } from "../engine/items.ts";
 import { timeLimit } from "./waiting.ts";
 import { repeatTests, Walk, type SearchedPlan, type PlanTest } from "../plan/plan.ts";
 

@@ -1,6 +1,6 @@
 /** Removes from a plan what does not repeat, so that the tests written from it pass in every run. */
-import { readChart } from "../chart.ts";
-import { frozenUses } from "../freeze.ts";
+import { readChart } from "../engine/chart.ts";
+import { frozenUses } from "../engine/freeze.ts";
 import { unseededDraws } from "../frozen/chance.ts";
 import { MachineFailure } from "../plan/explore.ts";
 import {
@@ -11,8 +11,8 @@ import {
   type SearchedPlan,
   withFewerSteps,
 } from "../plan/plan.ts";
-import { anything, isLong, isRecord, loosened, matches } from "../values.ts";
-import { Stepper, type Step, type World } from "../world.ts";
+import { anything, isLong, isRecord, loosened, matches } from "../engine/values.ts";
+import { Stepper, type Step, type World } from "../engine/world.ts";
 import { isAsExpected, repeat } from "./run.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** Lets a generated file pass its owner's type checker and linter, although its payloads are guesses. */
 import type { AnyStateMachine } from "xstate";
-import { type AnyModel, isModel, modelOf, type ModelOptions } from "../model.ts";
+import { type AnyModel, isModel, modelOf, type ModelOptions } from "../engine/model.ts";
 
 /** An argument of a generated function. Unlike `any`, it breaks no lint rule. */
 export interface Argument {

@@ -41,7 +41,7 @@ export const probed = [
   "common/nearest-name",
   "coverage/infer/infer-model",
   "coverage/mutate/baselines",
-  "coverage/plan/plan-tests",
+  "coverage/check/plan-tests",
   "coverage/project/load",
   "coverage/project/watchdog",
   "services/features/locks/client/calls",

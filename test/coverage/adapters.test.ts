@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { defineModel, runPath, runPlan, type Sut } from "#coverage/coverage";
 import type { SearchedPlan } from "#coverage/plan/plan";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import { machineOf } from "./chart-source.ts";
 
 const planOf = (config: string, options = {}): SearchedPlan => planWithSearch(defineModel(machineOf(config)), options);

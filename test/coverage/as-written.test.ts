@@ -1,6 +1,6 @@
 /** The text of a guard in reports, whatever has compiled it. */
 import { expect, it } from "vitest";
-import { asWritten } from "#coverage/as-written";
+import { asWritten } from "#coverage/engine/as-written";
 
 it.each([
   ["(0, import_rules.isValid)(event.a) && event.b !== void 0", "isValid(event.a) && event.b !== undefined"],

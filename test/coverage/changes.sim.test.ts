@@ -4,7 +4,7 @@ import * as xstate from "xstate";
 import { describe, expect, it } from "vitest";
 import { chartSut, runPlan } from "#coverage/coverage";
 import { findModel } from "#coverage/infer/infer-model";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import type { SearchedPlan } from "#coverage/plan/plan";
 
 function machineOf(config: string, implementations = "{}"): xstate.AnyStateMachine {

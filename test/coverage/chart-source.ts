@@ -3,14 +3,14 @@ import { runInThisContext } from "node:vm";
 import { expect } from "vitest";
 import * as xstate from "xstate";
 import { type Compared, compareTests } from "#coverage/compare/compare";
-import { withFingerprints } from "#coverage/compare/fingerprints";
-import { withHandlers } from "#coverage/compare/handler-list";
-import { withUntested } from "#coverage/compare/untested";
+import { withFingerprints } from "#coverage/suite/fingerprints";
+import { withHandlers } from "#coverage/suite/handler-list";
+import { withUntested } from "#coverage/suite/untested";
 import { defineModel } from "#coverage/coverage";
-import { emit } from "#coverage/emit/emit";
+import { emit } from "#coverage/suite/emit";
 import { findModel } from "#coverage/infer/infer-model";
 import type { SearchedPlan } from "#coverage/plan/plan";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import { steadyPlan } from "#coverage/run/steady";
 
 export function machineOf(config: string): xstate.AnyStateMachine {

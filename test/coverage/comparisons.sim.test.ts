@@ -4,9 +4,9 @@ import { runInThisContext } from "node:vm";
 import { and, assign, createMachine, fromPromise, not, or, sendTo } from "xstate";
 import { describe, expect, it } from "vitest";
 import { findModel } from "#coverage/infer/infer-model";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import type { SearchedPlan } from "#coverage/plan/plan";
-import { literal } from "#coverage/values";
+import { literal } from "#coverage/engine/values";
 import { instrument, type Hooks } from "#coverage/infer/instrument";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the machines are untyped, as in a JavaScript project

@@ -2,13 +2,13 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compareTests } from "#coverage/compare/compare";
-import { editsSince, fingerprintsIn, withFingerprints } from "#coverage/compare/fingerprints";
+import { editsSince, fingerprintsIn, withFingerprints } from "#coverage/suite/fingerprints";
 import { defineModel } from "#coverage/coverage";
-import { emit } from "#coverage/emit/emit";
+import { emit } from "#coverage/suite/emit";
 import { mutate } from "#coverage/mutate/mutate";
-import { planWithSearch } from "#coverage/plan/plan-tests";
-import { report, type Report } from "#coverage/emit/report";
-import { toText } from "#coverage/emit/text-report";
+import { planWithSearch } from "#coverage/check/plan-tests";
+import { report, type Report } from "#coverage/report/report";
+import { toText } from "#coverage/report/text-report";
 import { type SearchedPlan, withFewerSteps } from "#coverage/plan/plan";
 import { mutateFile, planOfFile } from "#coverage/project/file-figures";
 import { sized } from "#test/support/short-run";

@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { defineModel } from "#coverage/coverage";
 import { mutate } from "#coverage/mutate/mutate";
-import { planWithSearch } from "#coverage/plan/plan-tests";
-import { heartbeats } from "#coverage/heartbeat";
+import { planWithSearch } from "#coverage/check/plan-tests";
+import { heartbeats } from "#coverage/engine/heartbeat";
 import { machineOf } from "./chart-source.ts";
 
 it("the search of xstate/graph for `--mutate` beats while it runs the model's code", () => {

@@ -2,11 +2,11 @@
 import { type AnyStateMachine, assign, createMachine } from "xstate";
 import { expect, it } from "vitest";
 import { defineModel, type ModelOptions } from "#coverage/coverage";
-import { planWithSearch } from "#coverage/plan/plan-tests";
-import { report } from "#coverage/emit/report";
-import { toJUnit } from "#coverage/emit/junit-report";
-import { toText } from "#coverage/emit/text-report";
-import { playedTests } from "#coverage/emit/playback";
+import { planWithSearch } from "#coverage/check/plan-tests";
+import { report } from "#coverage/report/report";
+import { toJUnit } from "#coverage/report/junit-report";
+import { toText } from "#coverage/report/text-report";
+import { playedTests } from "#coverage/suite/playback";
 import { findModelIn } from "#coverage/infer/infer-model";
 import { randomMachine, replay } from "./random-machines.ts";
 

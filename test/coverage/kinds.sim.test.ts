@@ -10,12 +10,13 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vites
 import { loadModel, type LoadedModel } from "#coverage/project/load";
 import { runWritten } from "#coverage/project/written";
 import { chartSut, runPlan } from "#coverage/coverage";
-import { emit } from "#coverage/emit/emit";
+import { emit } from "#coverage/suite/emit";
 import { findModel } from "#coverage/infer/infer-model";
-import { planWithSearch } from "#coverage/plan/plan-tests";
-import { readKept } from "#coverage/emit/read-test-file";
+import { planWithSearch } from "#coverage/check/plan-tests";
+import { readKept } from "#coverage/suite/read-test-file";
 import { steadyPlan } from "#coverage/run/steady";
-import type { KeptTest, SearchedPlan } from "#coverage/plan/plan";
+import type { KeptTest } from "#coverage/engine/inputs";
+import type { SearchedPlan } from "#coverage/plan/plan";
 import { bugs } from "./bugs.ts";
 import { compared, listedFileOf } from "./chart-source.ts";
 import { makeProject } from "./project.ts";

@@ -2,10 +2,10 @@
 import { expect, it } from "vitest";
 import { assign, createMachine } from "xstate";
 import { findModelIn } from "#coverage/infer/infer-model";
-import { searchFaults } from "#coverage/invariants/check";
-import { sequenceOf } from "#coverage/invariants/describe";
-import { defineModel } from "#coverage/define-model";
-import { type AnyModel } from "#coverage/model";
+import { searchFaults } from "#coverage/check/search";
+import { sequenceOf } from "#coverage/check/sequences";
+import { defineModel } from "#coverage/engine/define-model";
+import { type AnyModel } from "#coverage/engine/model";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the charts of these tests are untyped
 type Args = any;

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { withoutCommands } from "#common/ci-commands";
-import { noteNames, withoutSecrets } from "#coverage/secrets";
+import { noteNames, withoutSecrets } from "#coverage/engine/secrets";
 
 it("an escaped text has no command, and keeps its value as JSON", () => {
   const unit = fc.constantFrom(":", "::", "#", "##", "vso", "teamcity", "[", "\n", "\r", " ", "\t", "\\", "\u2028");

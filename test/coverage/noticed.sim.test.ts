@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { findFaults } from "#coverage/check/faults";
 import { defineModel } from "#coverage/coverage";
 import { findModel } from "#coverage/infer/infer-model";
-import { report } from "#coverage/emit/report";
+import { report } from "#coverage/report/report";
 import { edited, fileOf, machineOf, planOf } from "./chart-source.ts";
 import { failures } from "./failures.ts";
 

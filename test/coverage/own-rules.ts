@@ -1,5 +1,5 @@
 /** The models with which `quorate check` searches Quorate's own charts. */
-import { defineModel } from "#coverage/define-model";
+import { defineModel } from "#coverage/engine/define-model";
 import { peerModel } from "./models/peer.ts";
 
 export { candidateModel } from "./models/candidate.ts";

@@ -2,8 +2,8 @@
 import { readdirSync, rmSync } from "node:fs";
 import { format } from "prettier";
 import { expect, it } from "vitest";
-import { caseName } from "#coverage/emit/case-names";
-import { Expression } from "#coverage/values";
+import { caseName } from "#coverage/infer/case-names";
+import { Expression } from "#coverage/engine/values";
 import { MachineProcess } from "#visualizer/workbench/machine-process";
 import { useProject } from "./project.ts";
 

@@ -13,7 +13,7 @@ import {
   stateIn,
 } from "xstate";
 import type { PlanStep } from "#coverage/coverage";
-import { RepeatableRandom } from "#coverage/random";
+import { RepeatableRandom } from "#coverage/engine/random";
 
 export const eventTypes = ["A", "B", "C.x"];
 

@@ -1,7 +1,7 @@
 /** docs/reference/GENERATED_TESTS.md, "What a test asserts": the names of constants, and the prose in `meta`. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { emit } from "#coverage/emit/emit";
+import { emit } from "#coverage/suite/emit";
 import { differences, edited, fileOf, machineOf, planOf, write } from "./chart-source.ts";
 import { failures } from "./failures.ts";
 

@@ -11,9 +11,9 @@ import {
   raise,
   sendTo,
 } from "xstate";
-import { searchFaults } from "#coverage/invariants/check";
-import { defineModel } from "#coverage/define-model";
-import { RepeatableRandom } from "#coverage/random";
+import { searchFaults } from "#coverage/check/search";
+import { defineModel } from "#coverage/engine/define-model";
+import { RepeatableRandom } from "#coverage/engine/random";
 import { sized } from "#test/support/short-run";
 
 type Settle = (isRejected: boolean) => void;

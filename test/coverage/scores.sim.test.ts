@@ -2,7 +2,7 @@
 /** The mutation scores of Quorate's machines, with plans made anew. docs/internals/TEST_GENERATOR.md has the figures. */
 import { describe, expect, it } from "vitest";
 import { mutate, type MutationReport } from "#coverage/mutate/mutate";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import { isFull } from "#test/support/short-run";
 import { models } from "./models.ts";
 

@@ -4,9 +4,9 @@ import { existsSync } from "node:fs";
 import { createMachine, not, stateIn } from "xstate";
 import { expect, it } from "vitest";
 import { findModel } from "#coverage/infer/infer-model";
-import { planWithSearch } from "#coverage/plan/plan-tests";
-import { report } from "#coverage/emit/report";
-import { toText } from "#coverage/emit/text-report";
+import { planWithSearch } from "#coverage/check/plan-tests";
+import { report } from "#coverage/report/report";
+import { toText } from "#coverage/report/text-report";
 
 type Args = { context: { n: number; child?: { getSnapshot(): boolean } } };
 const limits = { most: 3 };

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { type AnyActor, createActor } from "xstate";
 import { findFaults } from "#coverage/check/faults";
 import { defineModel, runPlan } from "#coverage/coverage";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import { differences, edited, machineOf, write } from "./chart-source.ts";
 import { failures } from "./failures.ts";
 

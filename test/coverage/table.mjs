@@ -14,7 +14,7 @@ const graphLimitMs = 20_000;
 /** What xstate/graph takes. Runs in its own process: it may never end. */
 async function graph(file) {
   const { findModel } = await import(join(root, "dist/coverage/infer/infer-model.js"));
-  const { planWithSearch } = await import(join(root, "dist/coverage/plan/plan-tests.js"));
+  const { planWithSearch } = await import(join(root, "dist/coverage/check/plan-tests.js"));
   const { graphSuite } = await import(join(root, "dist/coverage/mutate/baselines.js"));
   const { loadModel } = await import(join(root, "dist/coverage/project/load.js"));
   const { log } = console;

@@ -3,10 +3,10 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { defineModel } from "#coverage/coverage";
 import { findModel } from "#coverage/infer/infer-model";
-import { planWithSearch } from "#coverage/plan/plan-tests";
-import { report } from "#coverage/emit/report";
-import { toHtml } from "#coverage/emit/html-report";
-import { toText } from "#coverage/emit/text-report";
+import { planWithSearch } from "#coverage/check/plan-tests";
+import { report } from "#coverage/report/report";
+import { toHtml } from "#coverage/report/html-report";
+import { toText } from "#coverage/report/text-report";
 import { compared, edited, listedFileOf, machineOf, planOf } from "./chart-source.ts";
 
 it.each([2, 4])("the answers to %i requests in a row are each matched by sender and id", (count) => {

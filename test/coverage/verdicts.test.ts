@@ -11,7 +11,7 @@ import { findFaults } from "#coverage/check/faults";
 import { canReject } from "#coverage/check/rejections";
 import { withRuleLiterals } from "#coverage/check/rule-literals";
 import { findModelIn } from "#coverage/infer/infer-model";
-import type { Rules } from "#coverage/model";
+import type { Rules } from "#coverage/engine/model";
 import { VariableFlow } from "#coverage/project/variable-flow";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the charts of these tests are untyped

@@ -1,13 +1,13 @@
 /** docs/reference/GENERATED_TESTS.md: routes and history states are ways into a state, and the report blames a chart only with a proof. */
 import { createMachine, setup } from "xstate";
 import { describe, expect, it } from "vitest";
-import { readChart } from "#coverage/chart";
+import { readChart } from "#coverage/engine/chart";
 import { defineModel } from "#coverage/coverage";
 import { findModel } from "#coverage/infer/infer-model";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import type { SearchedPlan } from "#coverage/plan/plan";
 import { lint } from "#coverage/plan/lint";
-import { Proofs } from "#coverage/plan/proofs";
+import { Proofs } from "#coverage/engine/proofs";
 
 const missing = ({ coverage }: SearchedPlan): string[] =>
   coverage.items.filter(({ covered }) => !covered).map(({ id }) => id);

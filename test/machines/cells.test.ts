@@ -1,7 +1,7 @@
 /** Every state x event cell of every machine is on its chart or in its table. The request's own test asks for more. */
 import { describe, expect, it } from "vitest";
 import type { AnyStateMachine } from "xstate";
-import { cellTable, configurationsOf } from "#coverage/record/cells";
+import { cellTable, configurationsOf } from "#coverage/engine/cells";
 import { candidateConfigurations } from "#machines/candidate/cells";
 import { transactionConfigurations } from "#machines/transaction/cells";
 import { catalogue } from "#machines/catalogue";

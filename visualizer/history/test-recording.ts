@@ -1,9 +1,9 @@
 /** `quorate coverage --report recording`: the planned tests and what they cover, for `quorate inspect --recording`. */
 import type { SearchedPlan } from "#coverage/plan/plan";
-import type { Report } from "#coverage/emit/report";
-import { playedTests } from "#coverage/emit/playback";
-import { withNames } from "#coverage/emit/transition-names";
-import { withoutSecrets } from "#coverage/secrets";
+import type { Report } from "#coverage/report/report";
+import { playedTests } from "#coverage/suite/playback";
+import { withNames } from "#coverage/engine/transition-names";
+import { withoutSecrets } from "#coverage/engine/secrets";
 import { chartDefinition } from "../chart/definition.ts";
 import { boxesOf } from "./active-state.ts";
 import { type Definitions, type HelloFrame, type PlannedTest, streamVersion } from "./stream.ts";

@@ -1,11 +1,11 @@
 /** The moves that a user can make on a simulated machine, and how each is applied. No action and no actor runs. */
-import { type Chart, type Decisions, leafPaths, readChart, type TransitionInfo } from "#coverage/chart";
-import type { AnyModel, Outcome } from "#coverage/model";
-import { declaredFor, matches } from "#coverage/plan/declared";
-import { usesGuard, type Input, Inputs } from "#coverage/plan/inputs";
-import { isInStep } from "#coverage/freeze";
+import { type Chart, type Decisions, leafPaths, readChart, type TransitionInfo } from "#coverage/engine/chart";
+import type { AnyModel, Outcome } from "#coverage/engine/model";
+import { declaredFor, matches } from "#coverage/engine/declared";
+import { usesGuard, type Input, Inputs } from "#coverage/engine/inputs";
+import { isInStep } from "#coverage/engine/freeze";
 import { isDeepStrictEqual, types } from "node:util";
-import { attempt } from "#coverage/infer/recording-proxy";
+import { attempt } from "#coverage/engine/recording-proxy";
 import {
   type AnyEvent,
   liveChildren,
@@ -15,7 +15,7 @@ import {
   type Step,
   Stepper,
   type World,
-} from "#coverage/world";
+} from "#coverage/engine/world";
 import { type ChartDefinition, chartWithParams } from "../chart/definition.ts";
 import { candidatesByLeaf, isGuarded } from "../application/step-outcome.ts";
 import { anonymousIn, renumbered } from "./anonymous-children.ts";

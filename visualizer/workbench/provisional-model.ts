@@ -1,10 +1,10 @@
 /** The model on which a machine is simulated while the search for its payloads still runs. */
 import { runInThisContext } from "node:vm";
-import { attempt } from "#coverage/infer/recording-proxy";
-import type { AnyModel } from "#coverage/model";
+import { attempt } from "#coverage/engine/recording-proxy";
+import type { AnyModel } from "#coverage/engine/model";
 import type { LoadedModel } from "#coverage/project/load";
 import { searchModel } from "#coverage/project/search";
-import { literal, withText } from "#coverage/values";
+import { literal, withText } from "#coverage/engine/values";
 
 /** Returns what a search has found as source text, because a payload can hold functions and must reach another process. */
 export function payloadsOf({ input, inputs, events, outcomes, waits, outsideGuards }: AnyModel): string {

@@ -1,10 +1,10 @@
 /** One simulated actor: the path that the user has clicked, and the guard results that they have chosen. */
 import { isDeepStrictEqual } from "node:util";
-import { type Decisions, leafPaths } from "#coverage/chart";
-import type { AnyModel } from "#coverage/model";
+import { type Decisions, leafPaths } from "#coverage/engine/chart";
+import type { AnyModel } from "#coverage/engine/model";
 import { startsOf } from "#coverage/plan/explore";
-import { sendable } from "#coverage/plan/inputs";
-import type { World } from "#coverage/world";
+import { sendable } from "#coverage/engine/inputs";
+import type { World } from "#coverage/engine/world";
 import { QuorateError } from "#common/errors";
 import { typedEvent } from "../application/drafts.ts";
 import type { GuardAnswer } from "./page-protocol.ts";

@@ -1,12 +1,12 @@
 /** Describes a simulation for the page. */
 import { types } from "node:util";
 import type { AnyActorRef } from "xstate";
-import { isMachine } from "#coverage/model";
+import { isMachine } from "#coverage/engine/model";
 import { PlainReader } from "../application/plain-data.ts";
-import { activePaths, leafPaths } from "#coverage/chart";
+import { activePaths, leafPaths } from "#coverage/engine/chart";
 import { describeEffect } from "#coverage/run/test-chart";
-import { literal } from "#coverage/values";
-import { nextDueMs, type Step, type World } from "#coverage/world";
+import { literal } from "#coverage/engine/values";
+import { nextDueMs, type Step, type World } from "#coverage/engine/world";
 import { shorten } from "../chart/text.ts";
 import { delayText, eventName } from "../chart/wording.ts";
 import type { InputOption, SimulationView, WorkbenchStep } from "./page-protocol.ts";

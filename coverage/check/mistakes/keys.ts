@@ -11,9 +11,9 @@ import type {
 } from "xstate";
 import { nearestName } from "#common/nearest-name";
 import { isBuiltInAction } from "#common/xstate-internals";
-import { definitionsOf, nameTransition, resolveGuard } from "../../chart.ts";
-import { builtinOf, constantOf } from "../../infer/functions.ts";
-import { isPlain } from "../../infer/recording-proxy.ts";
+import { definitionsOf, nameTransition, resolveGuard } from "../../engine/chart.ts";
+import { builtinOf, constantOf } from "../../engine/functions.ts";
+import { isPlain } from "../../engine/recording-proxy.ts";
 import type { Fault, Subject } from "../finding.ts";
 import { atState, atTransition, isTypo, mistake, stateText } from "./parts.ts";
 

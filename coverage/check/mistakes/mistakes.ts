@@ -1,6 +1,6 @@
 /** Collects the mistakes that a machine's definition shows without a search. */
 import type { AnyStateMachine } from "xstate";
-import { nodesBelow } from "../../chart.ts";
+import { nodesBelow } from "../../engine/chart.ts";
 import type { Fault } from "../finding.ts";
 import { unknownKeys } from "./keys.ts";
 import { unknownNames } from "./names.ts";

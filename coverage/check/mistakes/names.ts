@@ -2,8 +2,8 @@
 import type { AnyStateMachine } from "xstate";
 import { nearestName, suggestionFor } from "#common/nearest-name";
 import { isInlineSource } from "#common/xstate-internals";
-import { activePaths, definitionsOf, guardName, nodesBelow, pathOf } from "../../chart.ts";
-import { partsOfGuard } from "../../infer/functions.ts";
+import { activePaths, definitionsOf, guardName, nodesBelow, pathOf } from "../../engine/chart.ts";
+import { partsOfGuard } from "../../engine/functions.ts";
 import type { Fault, Subject } from "../finding.ts";
 import { argumentsTo, atState, atTransition, isTypo, mistake, usedActions } from "./parts.ts";
 

@@ -1,10 +1,10 @@
 /** Finds an assignment of a transition that a later action of the same step overwrites before anything has read it. */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { definitionsOf, nameTransition, nodesBelow } from "../../chart.ts";
-import { builtinOf, functionsOfAction, identifiersIn } from "../../infer/functions.ts";
-import { isPlain } from "../../infer/recording-proxy.ts";
-import { nameOf, namesAlong, nodesIn, parseFunction, resultsOf, type Syntax } from "../../infer/syntax.ts";
-import { isEqual } from "../../values.ts";
+import { definitionsOf, nameTransition, nodesBelow } from "../../engine/chart.ts";
+import { builtinOf, functionsOfAction, identifiersIn } from "../../engine/functions.ts";
+import { isPlain } from "../../engine/recording-proxy.ts";
+import { nameOf, namesAlong, nodesIn, parseFunction, resultsOf, type Syntax } from "../../engine/syntax.ts";
+import { isEqual } from "../../engine/values.ts";
 import type { Fault } from "../finding.ts";
 import { atTransition, lineOf, mistake, partsOf, stateText, usedActions } from "./parts.ts";
 import { doesNothing, onlyThrows } from "../placeholders.ts";

@@ -2,9 +2,9 @@
 import { types } from "node:util";
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { editDistance } from "#common/nearest-name";
-import { definitionsOf, nameTransition, nodesBelow, pathOf } from "../../chart.ts";
-import { builtinOf } from "../../infer/functions.ts";
-import { namesAlong, nodesIn, parseFunction, type Syntax } from "../../infer/syntax.ts";
+import { definitionsOf, nameTransition, nodesBelow, pathOf } from "../../engine/chart.ts";
+import { builtinOf } from "../../engine/functions.ts";
+import { namesAlong, nodesIn, parseFunction, type Syntax } from "../../engine/syntax.ts";
 import type { Fault, FindingKind, Subject } from "../finding.ts";
 
 export interface UsedAction {

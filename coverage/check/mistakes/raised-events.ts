@@ -1,10 +1,10 @@
 /** Finds raised events that no transition takes. */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { suggestionFor } from "#common/nearest-name";
-import { definitionsOf, nodesBelow, runTogether } from "../../chart.ts";
-import { isPlain } from "../../infer/recording-proxy.ts";
-import { bare, nameOf, resultsOf, type Syntax } from "../../infer/syntax.ts";
-import { matches } from "../../plan/declared.ts";
+import { definitionsOf, nodesBelow, runTogether } from "../../engine/chart.ts";
+import { isPlain } from "../../engine/recording-proxy.ts";
+import { bare, nameOf, resultsOf, type Syntax } from "../../engine/syntax.ts";
+import { matches } from "../../engine/declared.ts";
 import type { Fault } from "../finding.ts";
 import { argumentsTo, isTypo, mistake, stateText, type UsedAction, usedActions } from "./parts.ts";
 

@@ -1,10 +1,10 @@
 /** Finds functions that XState calls in another way than they expect: async ones, and those written for XState 4. */
 import type { AnyStateMachine } from "xstate";
-import { definitionsOf, nameTransition, nodesBelow, resolveGuard } from "../../chart.ts";
-import { calleeOf } from "../../infer/closures.ts";
-import { builtinOf } from "../../infer/functions.ts";
-import { isPlain } from "../../infer/recording-proxy.ts";
-import { bare, nameOf, namesAlong, nodesIn, ownNodesOf, parseFunction, resultsOf } from "../../infer/syntax.ts";
+import { definitionsOf, nameTransition, nodesBelow, resolveGuard } from "../../engine/chart.ts";
+import { calleeOf } from "../../engine/closures.ts";
+import { builtinOf } from "../../engine/functions.ts";
+import { isPlain } from "../../engine/recording-proxy.ts";
+import { bare, nameOf, namesAlong, nodesIn, ownNodesOf, parseFunction, resultsOf } from "../../engine/syntax.ts";
 import type { Fault, Subject } from "../finding.ts";
 import { atTransition, mistake, usedActions } from "./parts.ts";
 

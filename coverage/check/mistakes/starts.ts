@@ -2,12 +2,12 @@
 import { types } from "node:util";
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { isBuiltInAction, isInlineSource, isPromiseLogic, logicNamed } from "#common/xstate-internals";
-import { definitionsOf, nodesBelow } from "../../chart.ts";
+import { definitionsOf, nodesBelow } from "../../engine/chart.ts";
 import type { Fault } from "../finding.ts";
 import { doesNothing, onlyThrows } from "../placeholders.ts";
 import { argumentsTo, atState, lineOf, mistake, stateText, usedActions } from "./parts.ts";
-import { computingFunctions } from "../../infer/functions.ts";
-import { matches } from "../../plan/declared.ts";
+import { computingFunctions } from "../../engine/functions.ts";
+import { matches } from "../../engine/declared.ts";
 
 const isInitial = (node: AnyStateNode): boolean =>
   lineOf(node).every((one) => one.parent?.type !== "compound" || one.parent.initial.target.includes(one));

@@ -3,7 +3,7 @@ import { types } from "node:util";
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { suggestionFor } from "#common/nearest-name";
 import { isBuiltInAction } from "#common/xstate-internals";
-import { isPlain } from "../../infer/recording-proxy.ts";
+import { isPlain } from "../../engine/recording-proxy.ts";
 import type { Fault } from "../finding.ts";
 import { atState, mistake, stateText, usedActions } from "./parts.ts";
 

@@ -6,7 +6,7 @@ import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "
 import { distPath } from "#common/dist-path";
 import { awaitReply } from "#common/thread-signal";
 import type { Compiled } from "./compile.ts";
-import { beat } from "../../heartbeat.ts";
+import { beat } from "../../engine/heartbeat.ts";
 import { unblocked } from "../../side-effects/block.ts";
 
 export type CompilerCall =

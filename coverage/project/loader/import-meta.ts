@@ -4,8 +4,8 @@ import { createRequire } from "node:module";
 import { dirname, join, posix, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseEnv } from "node:util";
-import { allVariables, watchedVariables } from "../../environment.ts";
-import { noteVariables } from "../../secrets.ts";
+import { allVariables, watchedVariables } from "../../engine/environment.ts";
+import { noteVariables } from "../../engine/secrets.ts";
 
 interface GlobOptions {
   readonly eager?: boolean;

@@ -6,8 +6,8 @@ import { findFaults } from "#coverage/check/faults";
 import { canReject } from "#coverage/check/rejections";
 import { withRuleLiterals } from "#coverage/check/rule-literals";
 import { findModelIn } from "#coverage/infer/infer-model";
-import { defineModel } from "#coverage/define-model";
-import { type AnyModel } from "#coverage/model";
+import { defineModel } from "#coverage/engine/define-model";
+import { type AnyModel } from "#coverage/engine/model";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the charts of these tests are untyped
 type Args = any;

@@ -2,13 +2,13 @@
 import { runInNewContext } from "node:vm";
 import { assign, createMachine, emit as emitEvent, log, type AnyStateMachine } from "xstate";
 import { describe, expect, it } from "vitest";
-import { caseName } from "#coverage/emit/case-names";
-import { emit } from "#coverage/emit/emit";
-import { inlineNotices } from "#coverage/emit/inline-actions";
-import { readKept } from "#coverage/emit/read-test-file";
-import { defineModel } from "#coverage/define-model";
-import { type AnyModel } from "#coverage/model";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { caseName } from "#coverage/infer/case-names";
+import { emit } from "#coverage/suite/emit";
+import { inlineNotices } from "#coverage/suite/inline-actions";
+import { readKept } from "#coverage/suite/read-test-file";
+import { defineModel } from "#coverage/engine/define-model";
+import { type AnyModel } from "#coverage/engine/model";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import { steadyPlan } from "#coverage/run/steady";
 import { failures } from "../failures.ts";
 

@@ -3,9 +3,9 @@ import { expect, it } from "vitest";
 import { createMachine } from "xstate";
 import { defineModel } from "#coverage/coverage";
 import { mutate } from "#coverage/mutate/mutate";
-import { planWithSearch } from "#coverage/plan/plan-tests";
-import { report } from "#coverage/emit/report";
-import { toHtml } from "#coverage/emit/html-report";
+import { planWithSearch } from "#coverage/check/plan-tests";
+import { report } from "#coverage/report/report";
+import { toHtml } from "#coverage/report/html-report";
 
 const machine = createMachine({
   id: "gate",

@@ -1,9 +1,9 @@
 /** A name stays text in generated code and in reports. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { escape } from "#coverage/emit/markup";
-import { printable } from "#coverage/emit/text-report";
-import { quoted } from "#coverage/values";
+import { escape } from "#coverage/report/markup";
+import { printable } from "#coverage/engine/printable";
+import { quoted } from "#coverage/engine/values";
 
 const names = fc.string({ unit: fc.constantFrom("a", "\u202e", "\u2066", "\u009b", "\uffff", "\\", '"') });
 

@@ -3,11 +3,11 @@
 import { createMachine, setup } from "xstate";
 import { describe, expect, it } from "vitest";
 import { defineModel, type Model } from "#coverage/coverage";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import { mutantsOf, operators } from "#coverage/mutate/mutants";
 import { isLikeOriginal, mutate } from "#coverage/mutate/mutate";
 import { firstDifference } from "#coverage/run/run";
-import { readChart } from "#coverage/chart";
+import { readChart } from "#coverage/engine/chart";
 import { door, doorModel, echo, loaderModel } from "../machines.ts";
 import { leaseModel } from "../models/lease.ts";
 import { managerModel } from "../models/manager.ts";

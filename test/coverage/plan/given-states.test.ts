@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { createActor } from "xstate";
 import { activeNodes } from "#common/xstate-internals";
-import { leafPaths } from "#coverage/chart";
+import { leafPaths } from "#coverage/engine/chart";
 import { defineModel, planTests, type Plan, runPlan } from "#coverage/coverage";
 import { machineOf } from "../chart-source.ts";
 import { randomMachine, replay } from "../random-machines.ts";

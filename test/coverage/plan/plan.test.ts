@@ -15,7 +15,7 @@ import {
 } from "#coverage/coverage";
 import { MachineFailure } from "#coverage/plan/explore";
 import { repeatTests } from "#coverage/plan/plan";
-import { nameTransition, nodesBelow, definitionsOf } from "#coverage/chart";
+import { nameTransition, nodesBelow, definitionsOf } from "#coverage/engine/chart";
 import { catalogue } from "#machines/catalogue";
 import { transitionId } from "#machines/transition-id";
 import { counts, door, doorModel, echo, endless, loaderModel, player } from "../machines.ts";

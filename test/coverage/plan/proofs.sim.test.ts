@@ -1,9 +1,9 @@
 /** docs/reference/GENERATED_TESTS.md, "What is covered": on random machines, `createActor` agrees with every claim of a report. */
 import { beforeEach, expect, it, vi } from "vitest";
-import { leafPaths, readChart } from "#coverage/chart";
+import { leafPaths, readChart } from "#coverage/engine/chart";
 import { defineModel, planTests } from "#coverage/coverage";
-import { Proofs } from "#coverage/plan/proofs";
-import { RepeatableRandom } from "#coverage/random";
+import { Proofs } from "#coverage/engine/proofs";
+import { RepeatableRandom } from "#coverage/engine/random";
 import { sized } from "#test/support/short-run";
 import { eventTypes, randomMachine, type RealStep, replay } from "../random-machines.ts";
 

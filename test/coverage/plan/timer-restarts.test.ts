@@ -1,9 +1,9 @@
 /** docs/reference/GENERATED_TESTS.md, "What is covered": a step that restarts a timer has a test of that. */
 import { expect, it } from "vitest";
 import { chartSut, defineModel, runPlan } from "#coverage/coverage";
-import type { KeptTest } from "#coverage/plan/plan";
-import { planWithSearch } from "#coverage/plan/plan-tests";
-import { readKept } from "#coverage/emit/read-test-file";
+import type { KeptTest } from "#coverage/engine/inputs";
+import { planWithSearch } from "#coverage/check/plan-tests";
+import { readKept } from "#coverage/suite/read-test-file";
 import { differences, edited, fileOf, machineOf, write } from "../chart-source.ts";
 import { failures } from "../failures.ts";
 

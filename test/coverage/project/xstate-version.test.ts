@@ -3,12 +3,12 @@ import * as newest from "xstate";
 import * as oldest from "xstate-5-13";
 import { describe, expect, it } from "vitest";
 import { InspectedActors } from "#api/inspection/inspected-actors";
-import { readChart } from "#coverage/chart";
+import { readChart } from "#coverage/engine/chart";
 import { defineModel } from "#coverage/coverage";
 import { mutate } from "#coverage/mutate/mutate";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import { baselineSuites } from "#coverage/mutate/baselines";
-import { Stepper } from "#coverage/world";
+import { Stepper } from "#coverage/engine/world";
 
 /** Makes a machine with every kind of built-in action. Its own actions and actors append to `calls`. */
 function makeShop(xstate: typeof newest, calls: string[] = []): newest.AnyStateMachine {

@@ -4,11 +4,11 @@ import { createActor, createMachine, sendTo, setup, type AnyStateMachine } from 
 import { beforeAll, describe, expect, it } from "vitest";
 import { CoverageRecorder } from "#coverage/record/recorder";
 import { defineModel } from "#coverage/coverage";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import { seenHtml, seenText } from "#coverage/record/observed-report";
 import { watchPrototypes } from "#coverage/record/watch-actors";
-import { prototypesOf } from "#coverage/xstate-copies";
-import { cellText, configurationsOf } from "#coverage/record/cells";
+import { prototypesOf } from "#coverage/engine/xstate-copies";
+import { cellText, configurationsOf } from "#coverage/engine/cells";
 import { checkConformance, valueOf } from "#coverage/record/conformance";
 import { catalogue } from "#machines/catalogue";
 import { managerConfigurations, managerEmptyCells } from "#machines/manager/cells";

@@ -1,9 +1,9 @@
 /** docs/reference/GENERATED_TESTS.md, "After a change": each change of a chart is named once, and nothing else is. */
 import fc from "fast-check";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { handlersIn } from "#coverage/compare/handler-list";
+import { handlersIn } from "#coverage/suite/handler-list";
 import { defineModel } from "#coverage/coverage";
-import { planWithSearch } from "#coverage/plan/plan-tests";
+import { planWithSearch } from "#coverage/check/plan-tests";
 import { sized } from "#test/support/short-run";
 import { differences, edited, listedFileOf, machineOf, write } from "../chart-source.ts";
 import { failures } from "../failures.ts";

@@ -6,7 +6,7 @@ import { assign, createMachine, spawnChild } from "xstate";
 import { plainText } from "#visualizer/application/plain-text";
 import { type SavedSimulation, Simulation } from "#visualizer/workbench/simulation";
 import { viewOf } from "#visualizer/workbench/view";
-import { defineModel } from "#coverage/define-model";
+import { defineModel } from "#coverage/engine/define-model";
 
 const simulate = (config: object, saved: SavedSimulation | null = null) =>
   new Simulation(defineModel(createMachine(config as never)), saved);
