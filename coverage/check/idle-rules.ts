@@ -4,7 +4,16 @@ import type { Chart } from "../engine/chart.ts";
 import { closureOf, referencesOf } from "../engine/closures.ts";
 import { identifiersIn } from "../engine/functions.ts";
 import { attempt } from "../engine/recording-proxy.ts";
-import { bare, nameOf, namesAlong, nodesIn, parseFunction, readable, resultsOf, type Syntax } from "../engine/syntax.ts";
+import {
+  bare,
+  nameOf,
+  namesAlong,
+  nodesIn,
+  parseFunction,
+  readable,
+  resultsOf,
+  type Syntax,
+} from "../engine/syntax.ts";
 import type { Rule } from "./rules.ts";
 import type { Arrival } from "./trail.ts";
 import { matches } from "../engine/declared.ts";

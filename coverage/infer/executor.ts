@@ -7,7 +7,15 @@ import { defineModel } from "../engine/define-model.ts";
 import { type Rules } from "../engine/model.ts";
 import { declaredFor, matches } from "../engine/declared.ts";
 import { sendable } from "../engine/inputs.ts";
-import { liveChildren, nextDueMs, outcomeEvent, Stepper, type AnyEvent, type Step, type World } from "../engine/world.ts";
+import {
+  liveChildren,
+  nextDueMs,
+  outcomeEvent,
+  Stepper,
+  type AnyEvent,
+  type Step,
+  type World,
+} from "../engine/world.ts";
 import { startMove, UsageAnalysis, type SearchMove } from "./analyze-usage.ts";
 import { isEqual } from "../engine/values.ts";
 import { literalsOfGuard, type AnyFunction } from "../engine/functions.ts";

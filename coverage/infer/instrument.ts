@@ -3,7 +3,16 @@
  * variables of the original's closure from V8's inspector, so the user's files need no loader hook.
  */
 import { closureOf } from "../engine/closures.ts";
-import { bare, childrenOf, nameOf, namesAlong, nodesIn, parseFunction, readable, type Syntax } from "../engine/syntax.ts";
+import {
+  bare,
+  childrenOf,
+  nameOf,
+  namesAlong,
+  nodesIn,
+  parseFunction,
+  readable,
+  type Syntax,
+} from "../engine/syntax.ts";
 
 /**
  * How the truthiness of a value is used:

@@ -2,7 +2,16 @@
 import { createActor, createMachine } from "xstate";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { isEqual, isWritable, keyOf, literal, loosened, matches, OpaqueValueError, shortHash } from "#coverage/engine/values";
+import {
+  isEqual,
+  isWritable,
+  keyOf,
+  literal,
+  loosened,
+  matches,
+  OpaqueValueError,
+  shortHash,
+} from "#coverage/engine/values";
 
 const anything = fc.anything({
   withBigInt: true,
