@@ -36,7 +36,7 @@ export async function reportPlans(
     throw new UsageError(`${flag} needs one machine, and there are ${jobs.length}: name one as FILE#EXPORT`);
   }
   if (options.init === true && jobs[0] !== undefined) {
-    terminal.out(withoutCommands(firstModel(jobs[0])));
+    terminal.out(withoutCommands(await firstModel(jobs[0])));
     return project.faults;
   }
   const results: Result[] = [];

@@ -1,6 +1,7 @@
 /**
  * Recognises the secrets of the environment: each value that the user's code has read, and those whose variable's name
- * suggests a secret. Reports end in the logs of CI, and written tests in a repository.
+ * suggests a secret, and what a second run has shown to be made from one. Reports end in the logs of CI, and written
+ * tests in a repository.
  */
 import { allVariables, countSeen, isPublicVariable, seenValues } from "./environment.ts";
 import { attempt, isPlain } from "./recording-proxy.ts";
@@ -23,6 +24,19 @@ const ofFiles = new Map<string, string>();
 export function noteVariables(variables: Iterable<readonly [string, string | undefined]>): void {
   for (const [name, value = ""] of variables) ofFiles.set(name, value);
 }
+
+const derived = new Set<string>();
+
+/** Adds the values that have differed in a second run. @param source a text whose words are public anyway */
+export function noteDerived(value: unknown, source = ""): void {
+  for (const text of textsIn(value, false)) if (text.length >= minLength && !source.includes(text)) derived.add(text);
+}
+
+/** Lists the values that a second run alters: those that the user's code has seen, unless they are public. */
+export const alterableValues = (source: string): string[] =>
+  (seenValues() ?? []).filter(
+    (value) => value.trim() !== "" && !switchValue.test(value) && !smallNumber.test(value) && !standsIn(source, value),
+  );
 
 export interface Names {
   /** These stay whole although they contain a secret, as `passwordReset` does under `DB_PASSWORD=password`. */
@@ -54,6 +68,9 @@ function placesOf(secret: string, text: string, isWhole = secret.length < minPar
   return places;
 }
 
+const standsIn = (source: string, secret: string): boolean =>
+  placesOf(secret, source, secret.length < minLength).length > 0;
+
 const isIn = (text: string, secret: string): boolean => placesOf(secret, text).length > 0;
 
 /** Lists the computed names that hold a secret. A small number in a name is a position, as in `step-3`. */
@@ -79,13 +96,17 @@ function textsIn(value: unknown, withKeys: boolean, seen = new Set<unknown>()): 
   if (typeof value !== "object" || value === null || seen.has(value) || isActorRef(value)) return [];
   seen.add(value);
   if (ArrayBuffer.isView(value)) return [Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString()];
+  if (tagOf(value) === "Date") return [String(Number(value))];
   const text = /^(URL|RegExp|Error)/.test(tagOf(value)) ? attempt(() => String(value as URL)) : undefined;
   const parts = isMap(value) || isSet(value) ? [...value] : Object.values(value);
   const keys = withKeys && !Array.isArray(value) ? Object.keys(value) : [];
   return [text, ...keys, ...parts].flatMap((part) => textsIn(part, withKeys, seen));
 }
 
-/** Programs parse, split and encode their secrets, and a message may quote one that is quoted already. */
+/**
+ * Lists the forms in which a secret is sought where no second run reaches: in the message of a failed load or test,
+ * and in what a package has read before it.
+ */
 function formsOf(secret: string): string[] {
   const parsed = /^\s*[[{]/.test(secret) ? attempt(() => JSON.parse(secret) as unknown) : undefined;
   const escaped = (text: string): string => quoted(text).slice(1, -1);
@@ -134,9 +155,9 @@ function secretTexts(isForData: boolean): readonly string[] {
           .filter(({ length }) => length >= minLength) ?? []);
   });
   const all = [...values, ...(seen ?? [])];
-  const key = JSON.stringify(all);
+  const key = JSON.stringify([all, derived.size]);
   if (key !== latest.key)
-    latest = { key, texts: [...new Set(all.flatMap(formsOf))].sort((a, b) => b.length - a.length) };
+    latest = { key, texts: [...new Set([...all.flatMap(formsOf), ...derived])].sort((a, b) => b.length - a.length) };
   return latest.texts;
 }
 
@@ -150,7 +171,8 @@ export class Secrets {
 
   /** A guard may read its variable for the first time in the middle of a search. */
   get #texts(): readonly string[] {
-    if (this.#latest.seen !== countSeen()) this.#latest = { seen: countSeen(), texts: this.#list() };
+    const seen = countSeen() + derived.size;
+    if (this.#latest.seen !== seen) this.#latest = { seen, texts: this.#list() };
     return this.#latest.texts;
   }
 
@@ -166,8 +188,7 @@ export class Secrets {
    * @param source a text that is public anyway. A value that it contains, such as `postgres`, is no secret.
    */
   static inData(source = ""): Secrets {
-    const isPublic = (secret: string): boolean => placesOf(secret, source, secret.length < minLength).length > 0;
-    return new Secrets(() => secretTexts(true).filter((secret) => !isPublic(secret)));
+    return new Secrets(() => secretTexts(true).filter((secret) => !standsIn(source, secret)));
   }
 
   /** The secrets to seek in the steps of a test. A gap in a count would show a small number as well as its digits do. */

@@ -26,6 +26,7 @@ import { Tracer, type Comparison } from "./tracer.ts";
 import { failureOf, type Invariant, type Invariants, observing } from "../engine/evaluate.ts";
 import type { Secrets } from "../engine/secrets.ts";
 import { classField, giveClasses } from "../engine/error-classes.ts";
+import type { SecondRun } from "../engine/second-run.ts";
 
 /** A state that the search has reached. The chain of parents is the route to it. */
 export interface Reached {
@@ -59,6 +60,7 @@ export interface FurtherRules extends Omit<Rules, "invariants"> {
   readonly isForFaults?: boolean | undefined;
   /** The values that no payload may contain. */
   readonly secrets?: Secrets | undefined;
+  readonly second?: SecondRun | undefined;
 }
 
 export function routeTo(reached: Reached): Reached[] {
@@ -85,6 +87,8 @@ export class Executor {
   readonly withheld = new Set<string>();
   /** The invariants that have not failed yet. The search treats each as a guard, with an id like a transition's. */
   readonly invariants: Map<string, Invariant>;
+  /** Marks the comparisons of a step that involve a secret. */
+  mark: ((reached: Reached, comparisons: readonly Comparison[]) => readonly Comparison[]) | undefined;
   readonly #stepper: Stepper;
   readonly #eventTypes: readonly string[];
   readonly #patterns = new Set<string>();
@@ -240,10 +244,11 @@ export class Executor {
       if (/^[=!]=/.test(operator) && typeof other === "string" && this.#literals.has(other))
         this.usage.defaults.noteComparison(value, other);
     }
+    const checked = this.#withInvariants(step, reached);
     return {
       reached,
-      step: this.#withInvariants(step, reached),
-      comparisons,
+      step: checked,
+      comparisons: this.mark?.(reached, comparisons) ?? comparisons,
       guards: this.#guards,
       checks: this.#checks,
     };

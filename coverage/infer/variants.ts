@@ -43,6 +43,10 @@ export function sampleOf(value: unknown, move: SearchMove, context: unknown): Sa
   return typeof from === "string" && (isId || from.includes(".0")) ? { from } : { value };
 }
 
+/** Whether a sample that a comparison suggests would write a secret, or its neighbour, into a test. */
+export const isRevealing = ({ isSecret }: Comparison, sample: Sample): boolean =>
+  isSecret === true && "value" in sample;
+
 /** Lists the values that a comparison matches `value` against. */
 function counterparts(value: unknown, { operator, operands }: Comparison): unknown[] {
   if (!operands.includes(value) || /^[<>]/.test(operator)) return [];
@@ -59,10 +63,12 @@ function formats(value: unknown, slot: PayloadSlot, comparisons: readonly Compar
   const isFormat = ({ operands, site }: Comparison): boolean =>
     (operands.includes(value) && operands.some((one) => one instanceof RegExp)) ||
     (operands.includes(value.length) && site.includes("length"));
-  return comparisons.filter(isFormat).flatMap((comparison) => {
-    const { exact = [], derived = [] } = attempt(() => replacements(value, slot, comparison)) ?? {};
-    return [...exact, ...derived].slice(0, 2);
-  });
+  return comparisons
+    .filter((one) => one.isSecret !== true && isFormat(one))
+    .flatMap((comparison) => {
+      const { exact = [], derived = [] } = attempt(() => replacements(value, slot, comparison)) ?? {};
+      return [...exact, ...derived].slice(0, 2);
+    });
 }
 
 export interface VariantOptions {
@@ -96,7 +102,9 @@ export function tryVariants(
     const choicesFor = (slot: PayloadSlot): Sample[] => {
       const value = valueAt(payload, slot.path);
       const isKey = typeof value === "string" || typeof value === "number";
-      const matched = isKey ? (attempt(() => comparisons.flatMap((each) => counterparts(value, each))) ?? []) : [];
+      const usable = (each: Comparison): unknown[] =>
+        counterparts(value, each).filter((other) => !isRevealing(each, sampleOf(other, move, context)));
+      const matched = isKey ? (attempt(() => comparisons.flatMap(usable)) ?? []) : [];
       const others = [...new Set(matched)].filter((other) => other !== value && Object(other) !== other);
       const known = others.filter((other) => other !== "" && (values.has(other) || typeof other === "number"));
       const chosen = isWide

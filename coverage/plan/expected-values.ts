@@ -1,22 +1,38 @@
 /** Replaces the user's values in the expectations of a plan. */
 import type { Expectation, SearchedPlan } from "./plan.ts";
 
-/** @param replace gets each value with the name of its place, such as `context.user`, and whether the start has it */
+/** Gets a value with its place, such as `context.user`. `valueIn` reads that place of another expectation. */
+type Replace = (value: unknown, place: string, valueIn: (other: Expectation) => unknown) => unknown;
+
+export function withValuesOf(expect: Expectation, replace: Replace): Expectation {
+  const each = (part: "changes" | "meta", prefix: string): Record<string, unknown> =>
+    Object.fromEntries(
+      Object.entries(expect[part] ?? {}).map(([key, one]) => [
+        key,
+        replace(one, prefix + key, (other) => other[part]?.[key]),
+      ]),
+    );
+  return {
+    ...expect,
+    changes: each("changes", "context."),
+    effects: expect.effects.map((one, at) => {
+      const valueIn = (other: Expectation): unknown => other.effects[at]?.params;
+      return one.params === undefined
+        ? one
+        : { ...one, params: replace(one.params, `a parameter of ${one.type}`, valueIn) };
+    }),
+    ...(expect.output !== undefined && { output: replace(expect.output, "the output", (other) => other.output) }),
+    ...(expect.meta !== undefined && { meta: each("meta", "the meta of ") }),
+  };
+}
+
+/** @param replace gets each value with the name of its place, and whether the start has it */
 export function withExpectedValues(
   plan: SearchedPlan,
   replace: (value: unknown, place: string, isStart: boolean) => unknown,
 ): SearchedPlan {
-  const each = (values: object, prefix: string, isStart: boolean): Record<string, unknown> =>
-    Object.fromEntries(Object.entries(values).map(([key, one]) => [key, replace(one, prefix + key, isStart)]));
-  const convert = (expect: Expectation, isStart = false): Expectation => ({
-    ...expect,
-    changes: each(expect.changes, "context.", isStart),
-    effects: expect.effects.map((one) =>
-      one.params === undefined ? one : { ...one, params: replace(one.params, `a parameter of ${one.type}`, isStart) },
-    ),
-    ...(expect.output !== undefined && { output: replace(expect.output, "the output", isStart) }),
-    ...(expect.meta !== undefined && { meta: each(expect.meta, "the meta of ", isStart) }),
-  });
+  const convert = (expect: Expectation, isStart = false): Expectation =>
+    withValuesOf(expect, (value, place) => replace(value, place, isStart));
   const tests = plan.tests.map((test) => ({
     ...test,
     first: convert(test.first, true),

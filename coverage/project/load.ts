@@ -46,6 +46,8 @@ export interface LoadedModel {
   readonly files: readonly string[];
   /** The calls that were blocked while the files loaded or a factory ran. Their timers can add more. */
   readonly blocked: BlockedCalls;
+  /** Runs all of the project's files again, for a second run. The result is undefined if that fails. */
+  readonly loadAnew: () => Promise<LoadedModel | undefined>;
 }
 
 export interface LoadOptions {
@@ -54,6 +56,8 @@ export interface LoadOptions {
   readonly conditions?: readonly string[];
   /** Runs the file anew, if it was loaded before. */
   readonly isAgain?: boolean;
+  /** Whether the load is for a second run. It runs the file's imports anew too, and its names are not noted. */
+  readonly isSecond?: boolean;
   /**
    * Whether the machine is going to run. The arguments of a factory then include what its guards and assignments read.
    */
@@ -134,20 +138,23 @@ async function loadWith(target: string, given: LoadOptions, select: typeof pickA
   const found = await watchBlocked(blocked.add, () =>
     whileLoading(() => loadFile(target, given, select), blocked.noteInert),
   );
-  return found.map((one) => ({ ...one, blocked }));
+  const anew = (): Promise<LoadedModel[]> =>
+    loadWith(target, { ...given, files: new Set(), isSecond: true }, select).catch(() => []);
+  return found.map((one, at) => ({ ...one, blocked, loadAnew: async () => (await anew())[at] }));
 }
 
 async function loadFile(
   target: string,
   given: LoadOptions,
   select: typeof pickAll,
-): Promise<Omit<LoadedModel, "blocked">[]> {
+): Promise<Omit<LoadedModel, "blocked" | "loadAnew">[]> {
   const options = { ...given, files: given.files ?? new Set<string>() };
   const at = target.lastIndexOf("#");
   const [file, wanted] = at > 0 ? [target.slice(0, at), target.slice(at + 1)] : [target, ""];
   const path = resolve(options.cwd, file);
   // The errors of a load name its files too.
-  noteNames(target, () => namesInSource([path, ...options.files], []));
+  const note: typeof noteNames = (...args) => given.isSecond === true || noteNames(...args);
+  note(target, () => namesInSource([path, ...options.files], []));
   if (!existsSync(path) || !statSync(path).isFile()) throw new UsageError(`there is no file ${file}`);
   if (!javascript.has(extname(path)) && !typescript.has(extname(path)))
     throw new UsageError(`${file} is neither JavaScript nor TypeScript (.js, .mjs, .cjs, .ts, .mts)`);
@@ -195,7 +202,7 @@ async function loadFile(
       ? new UsageError(error.message + replacedIn(replaced) + (replaced.size > 0 ? `; ${loadAdvice}` : ""))
       : error;
   });
-  noteNames(target, () => {
+  note(target, () => {
     const models = found.map(({ model }) => model);
     const titles = found.flatMap(({ title = "" }) => (path.includes(title) ? title : []));
     const { written, computed } = namesInSource([...options.files], models);
@@ -517,8 +524,8 @@ function isMistake(error: unknown): boolean {
 
 /** Node.js runs plain JavaScript if it can. Everything else goes through the loader. */
 async function importFile(path: string, file: string, options: LoadOptions, attempt: Attempt): Promise<Exports> {
-  const { files = new Set<string>(), conditions, willRun, isAgain, cwd } = options;
-  if (javascript.has(extname(path)) && !textAround(path).includes("import.meta.env")) {
+  const { files = new Set<string>(), conditions, willRun, isAgain, isSecond, cwd } = options;
+  if (isSecond !== true && javascript.has(extname(path)) && !textAround(path).includes("import.meta.env")) {
     const query = [attempt.needsBrowser ? "browser" : "", isAgain === true ? "again" : ""].join("");
     const url = `${pathToFileURL(path).href}${query === "" ? "" : `?${query}`}`;
     // oxlint-disable-next-line layers/imports -- the user's file

@@ -2,8 +2,11 @@
 import { QuorateError } from "#common/errors";
 import { withExpectedValues } from "../plan/expected-values.ts";
 import type { SearchedPlan } from "../plan/plan.ts";
-import { Secrets } from "../engine/secrets.ts";
-import { anything, isRecord, quoted } from "../engine/values.ts";
+import { noteDerived, Secrets } from "../engine/secrets.ts";
+import { anything, isRecord, literal, quoted } from "../engine/values.ts";
+import type { SecondRun } from "../engine/second-run.ts";
+import { withoutDifferingValues } from "../run/differing-values.ts";
+import type { LoadedModel } from "./load.ts";
 
 function keysIn(value: unknown, seen = new Set<unknown>()): string[] {
   if (seen.has(value) || !(Array.isArray(value) || isRecord(value))) return [];
@@ -35,11 +38,28 @@ export function checkNamesIn(text: string, plan: SearchedPlan, source: string): 
     );
 }
 
-export function withoutSecretValues(plan: SearchedPlan, secrets: Secrets): { plan: SearchedPlan; notices: string[] } {
+const payloadsIn = ({ model: { input, inputs, events, outcomes } }: SearchedPlan): string =>
+  literal([input, inputs, events, outcomes]);
+
+/** Gives up the values that differ in the second run, and those in which a secret can be read. */
+export function withoutSecretValues(
+  plan: SearchedPlan,
+  { text, from }: LoadedModel,
+  second: SecondRun | undefined,
+): { plan: SearchedPlan; notices: string[] } {
   const notices = new Set<string>();
+  const notice = (place: string): unknown => notices.add(`${place} holds a secret: that value is not compared`);
+  // A secret can also choose between values that are public.
+  const source = second === undefined || from.isModel ? text : text + payloadsIn(plan);
+  const noteDiffering = (value: unknown, place: string): void => {
+    notice(place);
+    noteDerived(value, source);
+  };
+  const common = second === undefined ? plan : withoutDifferingValues(plan, second, from.isModel, noteDiffering);
+  const secrets = Secrets.inData(text);
   const hide = (sought: Secrets, value: unknown, place: string, above: readonly unknown[] = []): unknown => {
     if (!sought.areIn(value)) return value;
-    notices.add(`${place} holds a secret: that value is not compared`);
+    notice(place);
     if (above.includes(value)) return anything;
     const inner = (part: unknown): unknown => hide(sought, part, place, [...above, value]);
     if (Array.isArray(value)) return value.map(inner);
@@ -47,6 +67,6 @@ export function withoutSecretValues(plan: SearchedPlan, secrets: Secrets): { pla
     return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, inner(part)]));
   };
   const inSteps = secrets.inSteps();
-  const safe = withExpectedValues(plan, (value, place, isStart) => hide(isStart ? secrets : inSteps, value, place));
+  const safe = withExpectedValues(common, (value, place, isStart) => hide(isStart ? secrets : inSteps, value, place));
   return { plan: notices.size === 0 ? plan : safe, notices: [...notices] };
 }

@@ -155,3 +155,103 @@ it("the report says that a limit from the environment has no test", async () => 
   expect((await generate("limit.js")).text).toContain("no test sends a value from the environment as size");
   expect(read("limit.coverage.test.js")).not.toContain("2719");
 });
+
+const hex = 'Buffer.from(env.WORD).toString("hex")';
+/** Each of these makes a value from the variables, in a way that the tool has no knowledge of. */
+const derivations = [
+  "btoa(env.USER_NAME + ':' + env.WORD)",
+  hex,
+  "Buffer.from(env.ENCODED, 'base64').toString()",
+  "[...env.WORD].reverse().join('')",
+  "createHash('sha256').update(env.WORD).digest()",
+  "new Date(env.ENDS).toISOString()",
+  "new URL('?k=' + btoa(new URL(env.DB).password + '!'), 'https://example.org')",
+  "JSON.parse(env.JSON).db.pin * 3",
+  `({ [${hex}]: true })`,
+];
+
+it("the tests hold nothing that is made from a variable, so they pass with other values", async () => {
+  const fields = (prefix: string): string => derivations.map((code, at) => `${prefix}${at}: ${code}`).join();
+  write(
+    "settings.js",
+    `import { createHash } from "node:crypto"; const { env } = process;
+    if (!env.DB.startsWith("postgres" + "://")) process.exit(1);
+    export const early = { ${fields("early")} }, late = () => ({ ${fields("late")} }), pin = Number(env.PIN);
+    export const isLive = env.WORD.startsWith("q"), signature = ${hex};`,
+  );
+  write(
+    "derived.js",
+    `import { assign, createMachine } from "xstate";
+    import { early, isLive, late, pin, signature } from "./settings.js";
+    export default createMachine({ id: "derived", initial: "off", context: { ...early, signature, plain: 6 * 7 }, states: {
+      off: { on: { start: { guard: () => isLive, target: "on" } } },
+      on: { on: {
+        read: { actions: [assign(late), { type: "log", params: late }] },
+        enter: { guard: ({ event }) => event.pin > pin * 2, target: "off" },
+        sign: { guard: ({ event }) => event.text === "signed " + signature, target: "off" },
+        count: { guard: ({ event }) => event.n === 1234, target: "off" },
+      } },
+    } });`,
+  );
+  const drawVariables = (year: number) => {
+    const [PIN, pin] = fc.sample(fc.integer({ min: 100_000, max: 999_999 }), 2).map(String);
+    const variables = {
+      USER_NAME: valueOf(5),
+      WORD: valueOf(12),
+      ENCODED: btoa(valueOf(12)),
+      ENDS: `${year}-07-19`,
+      DB: `postgres://me:${valueOf(9)}@db/shop`,
+      JSON: `{"db":{"pin":${pin}}}`,
+      PIN,
+    };
+    for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
+    return variables;
+  };
+  const { PIN, WORD } = drawVariables(2031);
+  expect(await generate("derived.js")).toEqual({ code: 0, text: expect.any(String) });
+  const file = read("derived.coverage.test.js");
+  const hidden = derivations.flatMap((_, at) => [`early${at}: anything`, `late${at}: anything`]);
+  for (const part of ["plain: 42", "n: 1234", ...hidden]) expect(file).toContain(part);
+  for (const near of [-1, 0, 1]) expect(file).not.toContain(`pin: ${Number(PIN) * 2 + near}`);
+  expect(file).not.toContain(Buffer.from(WORD).toString("hex"));
+  drawVariables(2047);
+  expect(await generate("derived.js", "--check")).toEqual({ code: 0, text: expect.any(String) });
+});
+
+it("a variable that only a step reads is altered too, and so is one in a model's payload", async () => {
+  vi.stubEnv("WORD", valueOf(12));
+  machine("step", `on: { go: { actions: assign({ word: () => ${hex} }) } }`);
+  write(
+    "modelled.js",
+    `import { assign, createMachine } from "xstate";
+    import { defineModel } from "quorate/coverage";
+    const machine = createMachine({ id: "modelled", on: { go: { actions: assign({ word: ({ event }) => btoa("a" + event.word) }) } } });
+    export default defineModel(machine, { events: { go: { default: { word: process.env.WORD } } } });`,
+  );
+  for (const name of ["step", "modelled"]) {
+    expect((await generate(`${name}.js`)).code).toBe(0);
+    expect(read(`${name}.coverage.test.js`)).toContain("word: anything");
+  }
+});
+
+it("a name that is made from a variable gets no test file", async () => {
+  vi.stubEnv("WORD", valueOf(12));
+  machine("named", `initial: "a", states: { a: { on: { go: "x" + ${hex} } }, ["x" + ${hex}]: {} }`);
+  expect(await generate("named.js")).toEqual({ code: 1, text: expect.stringContaining('the name "***"') });
+});
+
+it("a machine that reads no variable is loaded once, and a second run changes no variable", async () => {
+  const count = 'globalThis.loads = (globalThis.loads ?? 0) + 1; process.stderr.write("load " + loads + "\\n");';
+  machine("once", "", count);
+  expect((await quorate("coverage", "once.js")).text.match(/load \d/g)).toEqual(["load 1"]);
+  vi.stubEnv("WORD", valueOf(12));
+  const guard = "() => env.COPY === env.WORD";
+  machine(
+    "twice",
+    `initial: "a", states: { a: { on: { go: { guard: ${guard}, target: "b" } } }, b: {} }`,
+    `env.COPY = env.WORD; ${count}`,
+  );
+  const { text } = await generate("twice.js");
+  expect(text.match(/load \d/g)).toEqual(["load 1", "load 2"]);
+  expect(read("twice.coverage.test.js")).toContain('send("go", { to: "b" })');
+});
