@@ -1,5 +1,5 @@
 /** Collects the faults of one machine: those of the search, and those that its source proves. */
-import { guardNamesIn, parseStubs, readChart } from "../engine/chart.ts";
+import { guardNamesIn, readChart } from "../engine/chart.ts";
 import { describeTransition, withNames } from "../engine/transition-names.ts";
 import { type CheckOptions, searchFaults, type SearchResult } from "./search.ts";
 import type { AnyModel } from "../engine/model.ts";
@@ -8,6 +8,7 @@ import { defectsOf } from "../plan/lint.ts";
 import { Proofs } from "../engine/proofs.ts";
 import { withoutSecretData } from "../engine/secrets.ts";
 import { Stepper } from "../engine/world.ts";
+import { parseStep } from "../engine/step.ts";
 import { discardedActions } from "./discarded.ts";
 import type { Fault } from "./finding.ts";
 import { Judge } from "./judge.ts";
@@ -31,7 +32,7 @@ export function checkStubbedStarts(model: AnyModel): void {
   const named = transitions.flatMap(({ id }) => guardNamesIn(guardOf(id), machine));
   let error: string | null = null;
   for (const [name, input] of startsOf(model)) {
-    const stubs = Object.entries(parseStubs(name, model.outsideGuards).guards ?? {});
+    const stubs = Object.entries(parseStep(name, model, "start").guards ?? {});
     if (stubs.length === 0 || stubs.some(([guard]) => !named.includes(guard))) return;
     for (const guards of [{}, Object.fromEntries(stubs.map(([guard, value]) => [guard, () => value]))]) {
       ({ error } = new Stepper(readChart(model.machine.provide({ guards })), model).start(input));

@@ -1,7 +1,7 @@
 /** Names the reasons why a real run may not have a fault that a sequence shows. A fault without any is confirmed. */
 import { types } from "node:util";
 import { isBuiltInAction, isPromiseLogic, namesOtherActors } from "#common/xstate-internals";
-import { isStub, nodesBelow, operandsOf, parseStubs, resolveGuard, type TransitionInfo } from "../engine/chart.ts";
+import { isStub, nodesBelow, operandsOf, resolveGuard, type TransitionInfo } from "../engine/chart.ts";
 import { frozenUses } from "../engine/freeze.ts";
 import { Checkpoint } from "../engine/in-place.ts";
 import {
@@ -23,9 +23,10 @@ import { endOf } from "./rules.ts";
 import { type Arrival, lastOf, type Trail } from "./trail.ts";
 import { activeTransitions, declaredFor, matches } from "../engine/declared.ts";
 import type { Graph } from "../plan/explore.ts";
-import { defaultCase, sendable } from "../engine/inputs.ts";
+import { sendable } from "../engine/inputs.ts";
 import { keyOf } from "../engine/values.ts";
 import { liveChildren, logicOf, messageOf, outcomeEvent, type Step, type World } from "../engine/world.ts";
+import { defaultCase, parseStep, specOf } from "../engine/step.ts";
 import { derivedFields, isOwnMiss } from "./derived-fields.ts";
 import { ContextReads, fallenThrough, isTextOrNumber, refusedFields } from "./fall-through.ts";
 import { Payloads, type Read, takeWatched } from "./payloads.ts";
@@ -94,7 +95,7 @@ export class Judge {
     if (symptom.kind === "endless-loop" && arrival?.step.error === null) return undefined;
     const doubts = [...symptom.doubts];
     if (isRepeated !== true) doubts.push(replayDoubt);
-    if (parseStubs(trail.start.name, model.outsideGuards).guards || trail.moves.some(({ input }) => input.guards))
+    if (parseStep(trail.start.name, model, "start").guards || trail.moves.some(({ input }) => input.guards))
       doubts.push(stubDoubt);
     const doubtsBefore = doubts.length;
     doubts.push(...this.#ofEvents(trail));
@@ -312,7 +313,7 @@ export class Judge {
   #ofRejection(arrival: Arrival): string[] {
     const { before, input } = arrival;
     if (before === undefined || input?.kind !== "settle" || !isRejection(arrival)) return [];
-    if (!this.#isInferred && !input.label.includes("=rejects")) return [];
+    if (!this.#isInferred && specOf(input).case !== "rejects") return [];
     const logic = logicOf(before, input.child);
     if (!isPromiseLogic(logic) || !canReject(logic.config)) return ["the actor's code shows no way to fail"];
     const [name] =

@@ -1,10 +1,11 @@
 /** Takes the steps that are possible in a state, with every combination of the stubs that each step asks for. */
-import { type Decisions, formatStubs, outputThrows } from "../engine/chart.ts";
+import { type Decisions, outputThrows } from "../engine/chart.ts";
 import { declaredFor } from "../engine/declared.ts";
 import { type Graph, startsOf } from "../plan/explore.ts";
-import type { Input } from "../engine/inputs.ts";
+import { type Input, withStubs } from "../engine/inputs.ts";
 import { type AnyEvent, messageOf, type Step, type World } from "../engine/world.ts";
 import { freeSize, sizeOf } from "../engine/size.ts";
+import { formatStubs } from "../engine/step.ts";
 
 export interface Move {
   readonly before: World;
@@ -44,7 +45,7 @@ export class Moves {
     const { model, stepper, inputs } = this.graph;
     return startsOf(model).flatMap(([name, input]) => {
       const start = (guards?: Decisions): Step => stepper.decided(guards, () => stepper.start(input, name));
-      if (inputs.stubsOf(name).guards !== undefined) return [{ name, input, step: start() }];
+      if (inputs.parse(name, "start").guards !== undefined) return [{ name, input, step: start() }];
       return this.#withStubs(start).map(([guards, step]) => ({ name: name + formatStubs(guards), input, step }));
     });
   }
@@ -60,10 +61,7 @@ export class Moves {
       .filter((input) => isAll || input.kind !== "send" || declaredFor(chart, world, input.type).length > 0)
       .flatMap((input) =>
         this.#withStubs((guards) => this.take(world, guards ? { ...input, guards } : input)).flatMap(
-          ([guards, move]) =>
-            move
-              ? { ...move, input: guards ? { ...input, guards, label: input.label + formatStubs(guards) } : input }
-              : [],
+          ([guards, move]) => (move ? { ...move, input: withStubs(input, guards) } : []),
         ),
       );
   }

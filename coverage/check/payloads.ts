@@ -7,10 +7,10 @@ import type { SourceFile } from "../infer/source-file.ts";
 import type { Move } from "./moves.ts";
 import { type Arrival, type Trail, withCurrentChild } from "./trail.ts";
 import type { Graph } from "../plan/explore.ts";
-import { defaultCase } from "../engine/inputs.ts";
 import { tagOf } from "../engine/values.ts";
 import { type AnyEvent, liveChildren, outcomeEvent, type Step, type World } from "../engine/world.ts";
 import { namesClass } from "../engine/error-classes.ts";
+import { defaultCase } from "../engine/step.ts";
 
 export interface Read {
   /** The field, such as `amount of PAY`. */

@@ -4,7 +4,8 @@ import { isPlain } from "../engine/recording-proxy.ts";
 import { literalsIn, nameOf, namesAlong, nodesIn, parseFunction } from "../engine/syntax.ts";
 import { listRules } from "./rules.ts";
 import type { AnyModel, Outcome } from "../engine/model.ts";
-import { defaultCase, sendable } from "../engine/inputs.ts";
+import { sendable } from "../engine/inputs.ts";
+import { defaultCase } from "../engine/step.ts";
 
 const maxOutcomes = 24;
 const maxDepth = 3;

@@ -11,7 +11,7 @@ import { frozenUses } from "../engine/freeze.ts";
 import type { SourceFile } from "../infer/source-file.ts";
 import type { AnyModel } from "../engine/model.ts";
 import { defaultLimits, Graph } from "../plan/explore.ts";
-import { defaultCase, pauseAt, type KeptTest } from "../engine/inputs.ts";
+import { type KeptTest, pauseAt } from "../engine/inputs.ts";
 import { configurationOf } from "../engine/items.ts";
 import type { InvariantCheck } from "../plan/plan.ts";
 import { withoutSecretData } from "../engine/secrets.ts";
@@ -19,6 +19,7 @@ import { Frontier, type Visit } from "./frontier.ts";
 import { type Move, Moves, type Start } from "./moves.ts";
 import { endOf, isCrash, listRules, type Rule } from "./rules.ts";
 import { isOutgrown, sizeGap } from "../engine/size.ts";
+import { defaultCase, formatStubs, specOf } from "../engine/step.ts";
 import type { Arrival } from "./trail.ts";
 import { hasGuesses, outsideReads, sharedStubs, startsRace, untaken } from "./unseen.ts";
 import { IdleRules } from "./idle-rules.ts";
@@ -202,7 +203,7 @@ class Checker {
   }
 
   #hasStub(label: string): boolean {
-    return this.model.outsideGuards !== undefined && this.#graph.inputs.stubsOf(label).guards !== undefined;
+    return this.model.outsideGuards !== undefined && this.#graph.inputs.parse(label).guards !== undefined;
   }
 
   /** A sequence with a stub may be impossible, unless the owner has listed that guard in the model. */
@@ -326,7 +327,9 @@ class Checker {
 }
 
 function visitAfter(parent: Visit, { input, step }: Move): Visit {
-  const isDefault = input.kind === "send" ? input.label === input.type : !/=\w+ /.test(input.label);
+  const { kind, case: name, guards } = specOf(input);
+  const variant = kind === "advance" ? "" : name + formatStubs(guards);
+  const isDefault = kind === "send" ? variant === "" : !/^\w+ /.test(variant);
   return {
     world: endOf(step),
     parent,

@@ -1,9 +1,9 @@
 /** Describes the result of a search for violations, for reports. */
-import { formatStubs } from "../engine/chart.ts";
 import type { InvariantCheck, PlanStep, PlanTest } from "../plan/plan.ts";
 import { anything, isLong, isRecord, isWritable, literal, loosened } from "../engine/values.ts";
 import { isOutsideRead } from "./unseen.ts";
 import { Secrets, withoutSecretData } from "../engine/secrets.ts";
+import { formatStubs } from "../engine/step.ts";
 
 export interface InvariantReport extends Omit<InvariantCheck, "violations"> {
   readonly violations: readonly {

@@ -1,8 +1,10 @@
 /** Repeats a sequence of inputs from a fresh start until it shows a fault, and shrinks it. */
 import { type Graph, inputOf } from "../plan/explore.ts";
-import type { KeptTest } from "../engine/inputs.ts";
+import type { Input, Inputs, KeptTest } from "../engine/inputs.ts";
 import { type PlanTest, Walk } from "../plan/plan.ts";
-import { liveChildren, nextDueMs, type Step, type World } from "../engine/world.ts";
+import { isAnonymousId, liveChildren, nextDueMs, type Step, type World } from "../engine/world.ts";
+import { baseOf, formatStep, type StepSpec } from "../engine/step.ts";
+import { shrink } from "../engine/shrink.ts";
 import type { Visit } from "./frontier.ts";
 import type { Move, Moves, Start } from "./moves.ts";
 
@@ -23,9 +25,18 @@ export function routeTo(visit: Visit): KeptTest {
   return { start, labels };
 }
 
-/** XState numbers the children without an id anew in each run, so such a label means the first of them. */
-export function withCurrentChild(label: string, world: World): string {
-  return label.replace(/^x:\d+/, (old) => liveChildren(world).find(({ id }) => /^x:\d+$/.test(id))?.id ?? old);
+/** XState numbers the children without an id anew in each run, so such an id means the first of them. */
+export function withCurrentChild(child: string, world: World): string {
+  return isAnonymousId(child) ? (liveChildren(world).find(({ id }) => isAnonymousId(id))?.id ?? child) : child;
+}
+
+function inputNamed(inputs: Inputs, world: World, label: string): Input | undefined {
+  const step = inputs.parse(label);
+  const target = step.kind === "settle" ? withCurrentChild(step.target, world) : step.target;
+  return (
+    inputs.named(world, label) ??
+    (target === step.target ? undefined : inputs.named(world, formatStep({ ...step, target })))
+  );
 }
 
 /** Takes the steps of a route that are possible, until `shows` is true. The result is undefined if it never is. */
@@ -37,7 +48,7 @@ export function trailOf(all: Moves, route: KeptTest, shows: (arrival: Arrival) =
   if (shows({ step: start.step })) return { start, moves };
   for (const label of start.step.error === null ? route.labels : []) {
     const { world } = (moves.at(-1) ?? start).step;
-    const next = inputs.named(world, label) ?? inputs.named(world, withCurrentChild(label, world));
+    const next = inputNamed(inputs, world, label);
     const move = next && all.take(world, next);
     if (move !== undefined && shows(move)) return { start, moves: [...moves, move] };
     if (move?.step.error === null) moves.push(move);
@@ -45,7 +56,12 @@ export function trailOf(all: Moves, route: KeptTest, shows: (arrival: Arrival) =
   return undefined;
 }
 
-/** Removes ever smaller groups of steps, and then prefers default payloads and real guards. */
+/** Lists the forms of a step with the default payload and with real guards. */
+function simplerForms(label: string, step: StepSpec): string[] {
+  const name = step.kind === "send" ? "" : step.case.replace(/^(done|error) .*/s, "$1");
+  return [...new Set([baseOf({ ...step, case: name }), baseOf(step)])].filter((other) => other !== label);
+}
+
 export function shrunk(
   all: Moves,
   found: Trail,
@@ -57,22 +73,13 @@ export function shrunk(
   const limit = stepper.count + maxSteps;
   const isSpent = all.budget(maxSize);
   let best = found;
-  const tryChange = (at: number, count: number, ...others: string[]): boolean => {
-    if (stepper.count >= limit || isSpent()) return false;
-    const labels = best.moves.map(({ input }) => input.label).toSpliced(at, count, ...others);
-    const again = trailOf(all, { start: found.start.name, labels }, shows);
-    best = again ?? best;
-    return again !== undefined;
-  };
-  for (let length = Infinity; best.moves.length < length;) {
-    length = best.moves.length;
-    for (let size = length - 1; size > 0; size = size > 8 ? Math.ceil(size / 2) : size - 1)
-      for (let at = 0; at + size <= best.moves.length;) if (!tryChange(at, size)) at += size > 8 ? size : 1;
-    for (const [at, { input }] of best.moves.entries()) {
-      const { base } = inputs.stubsOf(input.label);
-      const plain = input.kind === "send" ? input.type : base.replace(/(=(?:done|error)) .*/s, "$1");
-      for (const label of new Set([plain, base])) if (label === input.label || tryChange(at, 1, label)) break;
-    }
+  const labelsOf = ({ moves }: Trail): string[] => moves.map(({ input }) => input.label);
+  let labels = labelsOf(best);
+  const simpler = (label: string): string[] => simplerForms(label, inputs.parse(label));
+  for (const fewer of shrink(() => labels, { thoroughUpTo: 8, simpler })) {
+    if (stepper.count >= limit || isSpent()) break;
+    const again = trailOf(all, { start: found.start.name, labels: fewer }, shows);
+    if (again !== undefined) [best, labels] = [again, labelsOf(again)];
   }
   return best;
 }

@@ -7,14 +7,15 @@ import type { SourceFile } from "../infer/source-file.ts";
 import { parseFunction } from "../engine/syntax.ts";
 import type { Move } from "./moves.ts";
 import { declaredFor, matches } from "../engine/declared.ts";
-import { defaultCase, sendable } from "../engine/inputs.ts";
+import { Inputs, sendable } from "../engine/inputs.ts";
+import { defaultCase, formatStep } from "../engine/step.ts";
 
 export const declaredEvents = (file: SourceFile): string[] =>
   [...declaredTypes(file).keys()].filter((type) => sendable(type) === type);
 
 /** Sends the declared types that match a wildcard in place of the invented one, with its payloads. */
-export function withDeclaredEvents(found: Found, { transitions }: Chart, declared: readonly string[]): Found {
-  const descriptors = new Set(transitions.map(({ event }) => event));
+export function withDeclaredEvents(found: Found, chart: Chart, declared: readonly string[]): Found {
+  const descriptors = new Set(chart.transitions.map(({ event }) => event));
   const events = { ...found.model.events };
   const replaced = new Map<string, string>();
   for (const descriptor of descriptors) {
@@ -26,8 +27,12 @@ export function withDeclaredEvents(found: Found, { transitions }: Chart, declare
     replaced.set(invented, real.find((type) => !descriptors.has(type)) ?? real[0]);
   }
   if (replaced.size === 0) return found;
-  const renamed = (label: string): string =>
-    label.replace(/^.*?anything(?=$|[: ])/, (type) => replaced.get(type) ?? type);
+  const inputs = new Inputs(chart, found.model);
+  const renamed = (label: string): string => {
+    const step = inputs.parse(label);
+    const target = step.kind === "send" ? replaced.get(step.target) : undefined;
+    return target === undefined ? label : formatStep({ ...step, target });
+  };
   return {
     ...found,
     model: { ...found.model, events, internal: [...replaced.keys()] },

@@ -1,5 +1,6 @@
 /** Guesses which states have been renamed since a test file was written, and gives the file's steps the new names. */
 import { isWithin, withAncestors } from "../engine/chart.ts";
+import { formatStep } from "../engine/step.ts";
 import type { SearchedPlan } from "../plan/plan.ts";
 import { isNamed } from "../run/difference.ts";
 import type { HandlerList } from "../suite/handler-list.ts";
@@ -75,13 +76,13 @@ export function renamedScript(
   const withKeys = <T>(table: Readonly<Record<string, T>>, rename: (key: string) => string): Record<string, T> =>
     Object.fromEntries(Object.entries(table).map(([key, value]) => [rename(key), value]));
   const copyOf = (step: ScriptStep): ScriptStep => {
-    const { label, call, expected } = step;
+    const { kind, expected } = step;
+    const target = kind === "settle" ? actorOf(step.target) : step.target;
     const { to, does, meta } = expected ?? {};
     return {
       ...step,
-      label: label.replace(/^[^=]*(?==)/, actorOf),
+      ...(target !== step.target && { target, label: formatStep({ ...step, target }) }),
       next: new Map(),
-      ...(call?.method === "settle" && { call: { ...call, args: call.args.with(0, actorOf(String(call.args[0]))) } }),
       ...(expected && {
         expected: {
           ...expected,

@@ -396,29 +396,6 @@ function evaluate(
   return place === "" || note === undefined ? value : note(`${place}${guardText(guard, machine)}`, value);
 }
 
-/** Formats stubbed guard results as a label suffix, such as ` unless isFull if isOpen`. */
-export function formatStubs(guards: Decisions = {}): string {
-  return Object.entries(guards)
-    .map(([name, value]) => ` ${value ? "if" : "unless"} ${name}`)
-    .join("");
-}
-
-/** Splits a label into its input and the results of the stubbed guards `names`. The names may contain any text. */
-export function parseStubs(
-  label: string,
-  names: readonly string[] = [],
-): { readonly base: string; readonly guards?: Decisions } {
-  for (const name of / (if|unless) /.test(label) ? names : []) {
-    for (const value of [true, false]) {
-      const suffix = formatStubs({ [name]: value });
-      if (!label.endsWith(suffix)) continue;
-      const { base, guards } = parseStubs(label.slice(0, -suffix.length), names);
-      return { base, guards: { ...guards, [name]: value } };
-    }
-  }
-  return { base: label };
-}
-
 const stubs = new WeakMap<object, boolean>();
 
 /** Whether a guard is a placeholder that only throws, such as `() => { throw new Error("not implemented") }`. */

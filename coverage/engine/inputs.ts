@@ -1,7 +1,7 @@
 /** The inputs that a test can apply to a chart: send an event with a payload case, advance the clock, or complete an invoked actor. */
 import { isPromiseLogic } from "#common/xstate-internals";
 import { isCheckName } from "./actions.ts";
-import { activePaths, formatStubs, parseStubs, type Chart, type Decisions, type TransitionInfo } from "./chart.ts";
+import { activePaths, type Chart, type Decisions, type TransitionInfo } from "./chart.ts";
 import { actionsAround, builtinOf } from "./functions.ts";
 import { declaredFor, matches } from "./declared.ts";
 import { routeCases, routeEvent } from "./routes.ts";
@@ -16,6 +16,17 @@ import {
   type Stepper,
   type World,
 } from "./world.ts";
+import {
+  baseOf,
+  formatStep,
+  formatStubs,
+  parseStep,
+  specOf,
+  type StepNames,
+  type StepSpec,
+  waits,
+  withActorName,
+} from "./step.ts";
 
 /** One input of a test. Its label is stable across runs: `commit:newer`, `advance`, `fetchUser=done`. */
 export type Input = { readonly label: string; readonly guards?: Decisions } & (
@@ -33,8 +44,6 @@ export interface KeptTest {
 
 /** The case name of an event that has no payload. */
 const plainCase = "";
-/** The name of the default payload case. Its label is the event type without a suffix. */
-export const defaultCase = "default";
 
 type Payloads = Readonly<Record<string, Readonly<Record<string, unknown>> | undefined>>;
 
@@ -47,10 +56,10 @@ export class Inputs {
   /** The model's stubbed guards, each with the transitions that use it. */
   readonly #outside: readonly { readonly name: string; readonly rows: readonly TransitionInfo[] }[];
   readonly sends: readonly Extract<Input, { kind: "send" }>[];
-  readonly #stubNames: readonly string[];
+  readonly #names: StepNames;
   readonly #sendsByLabel: ReadonlyMap<string, Extract<Input, { kind: "send" }>>;
-  /** The label of an advance to the next timer. It must differ from the labels of the events. */
-  readonly #advanceLabel: string;
+  /** The advance to the next timer. Its label must differ from those of the events. */
+  readonly #toTimer: Input;
 
   constructor(chart: Chart, model: AnyModel, canDo?: (input: Input) => boolean) {
     this.#model = model;
@@ -60,7 +69,6 @@ export class Inputs {
       rows: chart.transitions.filter((transition) => usesGuard(transition, name) || mayCheck(chart, transition, name)),
     }));
     this.#chart = chart;
-    this.#stubNames = [...chart.stubNames, ...(model.outsideGuards ?? [])];
     const routes = routeCases(chart);
     const cases: Payloads = { ...(Object.keys(routes).length > 0 && { [routeEvent]: routes }), ...model.events };
     this.#payloads = cases;
@@ -70,13 +78,18 @@ export class Inputs {
     this.sends = [...(types as Set<string>)].sort().flatMap((type) =>
       (Object.hasOwn(cases, type) && cases[type] ? Object.keys(cases[type]) : [plainCase]).map((payloadCase) => ({
         kind: "send" as const,
-        label: payloadCase === plainCase || payloadCase === defaultCase ? type : `${type}:${payloadCase}`,
+        label: formatStep({ kind: "send", target: type, case: payloadCase }),
         type,
         payloadCase,
       })),
     );
     this.#sendsByLabel = new Map(this.sends.toReversed().map((input) => [input.label, input]));
-    this.#advanceLabel = types.has("advance") ? "advance time" : "advance";
+    this.#toTimer = waitFor(types.has(waits.timer) ? waits.timerBesideEvent : waits.timer);
+    this.#names = {
+      outsideGuards: [...chart.stubNames, ...(model.outsideGuards ?? [])],
+      sends: this.#sendsByLabel,
+      actors: [...chart.actors].flat(),
+    };
   }
 
   /** Lists the inputs that are possible in a world. The planner breaks ties in this order. */
@@ -94,14 +107,7 @@ export class Inputs {
       const names = near
         .filter(({ rows }) => rows.some(({ event }) => event === "" || types.some((type) => matches(event, type))))
         .map(({ name }) => name);
-      return [
-        input,
-        ...stubCombinations(names).map((guards) => ({
-          ...input,
-          label: `${input.label}${formatStubs(guards)}`,
-          guards,
-        })),
-      ];
+      return [input, ...stubCombinations(names).map((guards) => withStubs(input, guards))];
     });
   }
 
@@ -117,14 +123,12 @@ export class Inputs {
   plainAt(world: World): Input[] {
     if (world.snapshot.status !== "active") return [...this.sends];
     const inputs: Input[] = [...this.sends];
-    if (nextDueMs(world) !== null) inputs.push({ kind: "advance", label: this.#advanceLabel });
-    else for (const ms of this.#model.waits ?? []) inputs.push({ kind: "advance", label: `wait ${ms}`, ms });
+    if (nextDueMs(world) !== null) inputs.push(this.#toTimer);
+    else for (const ms of this.#model.waits ?? []) inputs.push(waitFor(waits.listed, ms));
     for (const { id, src } of liveChildren(world)) {
       const { outcomes = {} } = this.#model;
       const listed = outcomes[id] ?? outcomes[src] ?? outcomes[this.#nameOf(id)] ?? this.#plainOutcomes(id);
-      for (const [name, outcome] of Object.entries(listed)) {
-        inputs.push({ kind: "settle", label: `${id}=${name}`, child: id, outcome });
-      }
+      for (const [name, outcome] of Object.entries(listed)) inputs.push(settling(id, name, outcome));
     }
     return inputs;
   }
@@ -137,15 +141,9 @@ export class Inputs {
       const lacks = (end: string): boolean =>
         !listed.some((input) => input.kind === "settle" && input.child === id && end in input.outcome) &&
         !declaredFor(this.#chart, world, `xstate.${end}.actor.${id}`).some(({ event }) => !event.endsWith("*"));
-      const settle = (name: string, outcome: Outcome): Input => ({
-        kind: "settle",
-        label: `${id}=${name}`,
-        child: id,
-        outcome,
-      });
       return [
-        ...(lacks("done") ? [settle("resolves", { done: undefined })] : []),
-        ...(lacks("error") ? [settle("rejects", { error: new Error("failed") })] : []),
+        ...(lacks("done") ? [settling(id, "resolves", { done: undefined })] : []),
+        ...(lacks("error") ? [settling(id, "rejects", { error: new Error("failed") })] : []),
       ];
     });
   }
@@ -157,24 +155,24 @@ export class Inputs {
     const inputs = this.plainAt(world).filter((input) => this.#canDo?.(input) ?? true);
     const exact = inputs.find((input) => input.label === label);
     if (exact !== undefined) return exact;
-    const { base, guards } = this.stubsOf(label);
+    const step = this.parse(label);
+    // A label with the stub of a guard that the chart has lost names no input.
+    if (formatStep(step) !== label) return undefined;
+    const base = baseOf(step.ms === undefined ? step : { ...step, case: waits.listed });
     const isCalled = (input: Input): boolean =>
-      input.kind === "settle" && `${this.#nameOf(input.child)}${input.label.slice(input.child.length)}` === base;
-    // A generated test always states a duration, so `wait N` also has to match an advance to the next timer.
-    const timed = base.replace(/^wait [\d.]+$/, this.#advanceLabel);
+      input.kind === "settle" && baseOf(withActorName(specOf(input), this.#chart.actors)) === base;
     const found =
       inputs.find((input) => input.label === base) ??
-      inputs.find((input) => input.label === timed || isCalled(input)) ??
+      // A generated test always states a duration, which then has to match an advance to the next timer.
+      inputs.find((input) => (step.ms === undefined ? isCalled(input) : input === this.#toTimer)) ??
       this.unlisted(world, inputs).find((input) => input.label === base || isCalled(input)) ??
       [pauseAt(world)].find((input) => input?.label === base);
-    return found === undefined || guards === undefined
-      ? found
-      : { ...found, label: found.label + formatStubs(guards), guards };
+    return found && withStubs(found, step.guards);
   }
 
-  /** Splits a label. A guard of the model counts even if the chart has lost it, so that the event is sent and the test notices. */
-  stubsOf(label: string): ReturnType<typeof parseStubs> {
-    return parseStubs(label, this.#stubNames);
+  /** Reads a label. A guard of the model counts even if the chart has lost it, so that the event is sent and the test notices. */
+  parse(label: string, kind?: StepSpec["kind"]): StepSpec {
+    return parseStep(label, this.#names, kind);
   }
 
   #nameOf(id: string): string {
@@ -196,7 +194,7 @@ export class Inputs {
 
   /** Rebuilds the event of a planned step if its payload is a function, because context values such as ids can differ between runs. */
   eventAgain(world: World, label: string, event: AnyEvent): AnyEvent {
-    const input = this.#sendsByLabel.get(this.stubsOf(label).base);
+    const input = this.#sendsByLabel.get(baseOf(this.parse(label)));
     const payload = this.#payloads[event.type]?.[input?.payloadCase ?? plainCase];
     return input === undefined || typeof payload !== "function" ? event : (this.eventOf(world, input) ?? event);
   }
@@ -226,8 +224,21 @@ export class Inputs {
   }
 }
 
+export function waitFor(name: string, ms?: number): Input {
+  const label = formatStep({ kind: "advance", target: "", case: name, ms });
+  return { kind: "advance", label, ...(ms !== undefined && { ms }) };
+}
+
+function settling(child: string, name: string, outcome: Outcome): Input {
+  return { kind: "settle", label: formatStep({ kind: "settle", target: child, case: name }), child, outcome };
+}
+
+export function withStubs(input: Input, guards: Decisions | undefined): Input {
+  return guards === undefined ? input : { ...input, label: input.label + formatStubs(guards), guards };
+}
+
 /** After this input, a timer that starts again is due later than the one that it replaces. */
-export const briefPause = { kind: "advance", label: "wait a moment", ms: 1 } as const;
+export const briefPause = { kind: "advance", label: waits.moment, ms: 1 } as const;
 
 /** Whether a timer is pending, and none fires during `briefPause`. */
 export const canPause = (world: World): boolean => (nextDueMs(world) ?? 0) > world.nowMs + briefPause.ms;
@@ -235,7 +246,7 @@ export const canPause = (world: World): boolean => (nextDueMs(world) ?? 0) > wor
 /** Returns the input that lets time pass until just before the next timer, if there is that much time. */
 export function pauseAt(world: World): Input | undefined {
   const ms = (nextDueMs(world) ?? 0) - world.nowMs - 1;
-  return ms > 0 ? { kind: "advance", label: "wait until just before the timer", ms } : undefined;
+  return ms > 0 ? waitFor(waits.almost, ms) : undefined;
 }
 
 /** Lists the results to try for stubbed guards in priority order: each guard as the first true one, and then all false. */

@@ -18,7 +18,7 @@ import {
 } from "#common/xstate-internals";
 import { freeze, stored } from "./freeze.ts";
 import { isCheckName, stubChecks } from "./actions.ts";
-import { activePaths, originalOf, parseStubs, type Chart, type Decisions, type GuardOutcome } from "./chart.ts";
+import { activePaths, type Chart, type Decisions, type GuardOutcome, originalOf } from "./chart.ts";
 import type { AnyModel, Outcome, Reaction } from "./model.ts";
 import { Checkpoint, copyPlain } from "./in-place.ts";
 import { standInForSystemActors } from "./system-actors.ts";
@@ -26,6 +26,7 @@ import { isActorRef } from "./values.ts";
 import { type History, withoutPreempted } from "#common/xstate-conflicts";
 import { type GivenState, startedIn } from "./given-state.ts";
 import { giveClasses } from "./error-classes.ts";
+import { parseStep } from "./step.ts";
 
 export interface AnyEvent {
   readonly type: string;
@@ -160,7 +161,7 @@ export class Stepper {
     for (const path of givenState?.paths ?? this.chart.initial) draft.visited.add(path);
     const start = (): AnyMachineSnapshot => machine.getInitialSnapshot(this.#scope, input);
     const initial = givenState === undefined ? start : () => startedIn(machine, givenState, start);
-    const { guards } = parseStubs(name, this.#model.outsideGuards);
+    const { guards } = parseStep(name, this.#model, "start");
     const run = (): void => {
       this.#macrostep(draft, initial);
       draft.rests.push({ event: { type: "xstate.init", input }, snapshot: draft.snapshot });
@@ -446,6 +447,9 @@ export function outcomeEvent(child: string, outcome: Outcome): AnyEvent {
 export function nextDueMs(world: World): number | null {
   return world.timers.length === 0 ? null : Math.min(...world.timers.map(({ dueMs }) => dueMs));
 }
+
+/** XState numbers the children without an id anew in each run, as `x:7`. */
+export const isAnonymousId = (id: string): boolean => /^x:\d+$/.test(id);
 
 /** Lists the invoked and spawned actors that have not completed. */
 export function liveChildren(world: World): { readonly id: string; readonly src: string }[] {

@@ -1,6 +1,7 @@
 /** Names an inferred payload after the values that distinguish it, such as `force 4` or `no email, not isAdmin`. */
 import { isError } from "#common/realms";
 import { Expression, isEqual, isRecord } from "../engine/values.ts";
+import { asCaseName } from "../engine/step.ts";
 
 /** A value of a payload, with its path. An `Expression` stands for a value that the payload copies from the context. */
 export type Trait = readonly [path: readonly string[], value: unknown];
@@ -10,16 +11,9 @@ const maxText = 24;
 const usualTraits = 2;
 const maxDepth = 8;
 
-/** Removes what has a meaning in a label: `=` before an outcome, and `if` or `unless` before a stubbed guard. */
-const plain = (text: string): string =>
-  text
-    .replaceAll(/[\p{C}\p{Z}="\\]+/gu, " ")
-    .replaceAll(/(?<=^| )(if|unless)(?= |$)/g, "'$1'")
-    .trim();
-
 function phraseOf([path, value]: Trait): string {
   const keys = path.filter((key) => /[\p{L}_$]/u.test(key));
-  const field = plain(keys.slice(keys.at(-1) === "length" ? -2 : -1).join(" ")) || "value";
+  const field = asCaseName(keys.slice(keys.at(-1) === "length" ? -2 : -1).join(" ")) || "value";
   if (value instanceof Expression) return `known ${field}`;
   if (typeof value === "boolean") return value ? field : `not ${field}`;
   if (value === null || value === undefined) return `no ${field}`;
@@ -28,7 +22,7 @@ function phraseOf([path, value]: Trait): string {
   if (Array.isArray(value)) return `${field} with ${value.length} item${value.length === 1 ? "" : "s"}`;
   if (typeof value !== "string") return `with ${field}`;
   if (value.length > maxText) return `${field} of ${value.length} characters`;
-  return plain(value) === "" ? `blank ${field}` : `${field} ${plain(value)}`;
+  return asCaseName(value) === "" ? `blank ${field}` : `${field} ${asCaseName(value)}`;
 }
 
 /** Like `phraseOf`, but says where a value of the context comes from: `targetId from players.1.id`. */
@@ -40,7 +34,7 @@ function detailOf(trait: Trait): string {
       .match(/[\p{L}\p{N}_$-]+/gu)
       ?.slice(1)
       .join(".") ?? "";
-  return `${phraseOf(trait).slice("known ".length)} from ${plain(place)}`;
+  return `${phraseOf(trait).slice("known ".length)} from ${asCaseName(place)}`;
 }
 
 /** Lists the innermost values in which `value` differs from `other`. */

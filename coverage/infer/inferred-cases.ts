@@ -1,12 +1,12 @@
 /** The inferred cases: event payloads, actor outcomes and machine inputs. Each case is named after the values that distinguish it. */
-import { formatStubs, type Decisions } from "../engine/chart.ts";
+import type { Decisions } from "../engine/chart.ts";
 import { caseName, type Trait } from "./case-names.ts";
 import type { Outcome } from "../engine/model.ts";
-import { defaultCase } from "../engine/inputs.ts";
 import { Expression, keyOf, literal, withText } from "../engine/values.ts";
 import { startMove, type SearchMove, type UsageAnalysis } from "./analyze-usage.ts";
 import { valueAt, type Samples, type Template } from "./samples.ts";
 import { classField, errorLike, namesClass } from "../engine/error-classes.ts";
+import { defaultCase, formatStep, formatStubs, waits } from "../engine/step.ts";
 
 /** A payload: the template's default values, except for `samples`. A case keeps its template when more fields are discovered. */
 export interface Case {
@@ -126,7 +126,8 @@ export class Cases {
       if (action.move.kind !== "advance") nameOf(action);
     const inputs = Object.fromEntries(groups.inputs.get(startMove.key) ?? []);
     const [first = "", ...others] = Object.keys(inputs);
-    const isSingle = others.length === 0 && !/ (if|unless) /.test(first);
+    const isSingle =
+      others.length === 0 && !actions.some(({ move, stubs }) => move === startMove && formatStubs(stubs));
     const entries = (group: typeof groups.inputs): Record<string, object> =>
       Object.fromEntries(
         [...group]
@@ -139,11 +140,12 @@ export class Cases {
         : { input: inputs[first] }
       : { inputs: entries(groups.inputs)[startMove.key] };
     const labelOf = (action: Action): string => {
-      const { move } = action;
-      if (move.kind === "advance") return `wait ${move.ms ?? 0}`;
-      const name = nameOf(action);
-      if (move === startMove) return isSingle ? "" : name;
-      return move.kind !== "send" ? `${move.child}=${name}` : name === defaultCase ? move.type : `${move.type}:${name}`;
+      const { move, stubs: guards } = action;
+      if (move.kind === "advance")
+        return formatStep({ kind: "advance", target: "", case: waits.listed, ms: move.ms ?? 0, guards });
+      if (move === startMove) return isSingle ? "" : nameOf(action);
+      const [kind, target] = move.kind === "send" ? (["send", move.type] as const) : (["settle", move.child] as const);
+      return formatStep({ kind, target, case: nameOf(action), guards });
     };
     return { parts: { ...start, events: entries(groups.events), outcomes: entries(groups.outcomes) }, labelOf };
   }

@@ -12,6 +12,7 @@ import { Walk, type SearchedPlan, type PlanTest } from "../plan/plan.ts";
 import { RepeatableRandom } from "../engine/random.ts";
 import { keyOf } from "../engine/values.ts";
 import { messageOf, nextDueMs, type AnyEvent } from "../engine/world.ts";
+import { waits } from "../engine/step.ts";
 import { abstractOf, type Graph, type GraphStart } from "../plan/explore.ts";
 
 export interface Suite {
@@ -53,7 +54,7 @@ function randomSuite(plan: SearchedPlan, seed: number): Suite {
 function play(graph: Graph, walk: Walk, event: AnyEvent): boolean {
   const next = nextDueMs(walk.world);
   const timer = walk.world.timers.find(({ dueMs }) => dueMs === next);
-  if (timer?.event.type === event.type) return walk.take({ kind: "advance", label: "advance" });
+  if (timer?.event.type === event.type) return walk.take({ kind: "advance", label: waits.timer });
   const step = graph.stepper.send(walk.world, event);
   return walk.take({ kind: "send", label: event.type, type: event.type, payloadCase: "" }, { step, event });
 }

@@ -6,7 +6,7 @@ import type { AnyMachineSnapshot } from "xstate";
 import { type Defined, definedFields } from "#common/options";
 import { usualCriteria, type Criterion } from "../engine/criteria.ts";
 import type { Chart } from "../engine/chart.ts";
-import { parseStubs, readChart } from "../engine/chart.ts";
+import { readChart } from "../engine/chart.ts";
 import { Inputs, type Input } from "../engine/inputs.ts";
 import { configurationOf, itemsOf } from "../engine/items.ts";
 import type { AnyModel, Limits } from "../engine/model.ts";
@@ -15,6 +15,7 @@ import { Tracer } from "../infer/tracer.ts";
 import { withoutSecretData } from "../engine/secrets.ts";
 import { keyOf } from "../engine/values.ts";
 import { liveChildren, messageOf, Stepper, type Step, type World } from "../engine/world.ts";
+import { parseStep } from "../engine/step.ts";
 
 export interface GraphNode {
   readonly key: string;
@@ -301,5 +302,5 @@ export function startsOf(model: AnyModel): [name: string, input: unknown][] {
 /** Returns the machine's input for the name of a start, to which stubs may have been added. */
 export function inputOf(model: AnyModel, name: string): unknown {
   const inputs = new Map(startsOf(model));
-  return inputs.get(inputs.has(name) ? name : parseStubs(name, model.outsideGuards).base);
+  return inputs.get(inputs.has(name) ? name : parseStep(name, model, "start").case);
 }

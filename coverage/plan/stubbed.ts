@@ -3,9 +3,9 @@ import type { SearchedPlan, PlanTest } from "./plan.ts";
 
 export function stubbedItems({ graph, tests, coverage }: SearchedPlan): string[] {
   const isStubbed = ({ start, steps }: PlanTest): boolean =>
-    graph.inputs.stubsOf(start).guards !== undefined || steps.some(({ guards }) => guards !== undefined);
+    graph.inputs.parse(start, "start").guards !== undefined || steps.some(({ guards }) => guards !== undefined);
   if (!tests.some(isStubbed)) return [];
-  const starts = graph.starts.filter(({ name }) => graph.inputs.stubsOf(name).guards === undefined);
+  const starts = graph.starts.filter(({ name }) => graph.inputs.parse(name, "start").guards === undefined);
   const real = new Set(starts.flatMap(({ items }) => items));
   for (const { steps } of tests.filter((test) => starts.some(({ name }) => name === test.start))) {
     for (const { guards, covers = [] } of steps) {

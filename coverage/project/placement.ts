@@ -2,14 +2,13 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import type { Runner } from "../suite/imports.ts";
-import { machineNameIn } from "../suite/read-test-file.ts";
 import { foldersAbove, projectOf } from "./folders.ts";
 import type { GenerateOptions } from "./job.ts";
 import { hasOwnModel, safeFileName } from "./load.ts";
 import { reserve, undoIfStopped } from "./provisional-files.ts";
 import type { Target } from "./targets.ts";
 import { listTests } from "./written.ts";
-import { nodesIn, parseFile } from "../engine/syntax.ts";
+import { readSuite, type Suite } from "../suite/suite.ts";
 
 const testEnding = /(?:\.(?:unit|node|dom|server|client))?[._-](?:test|spec)\.[cm]?[jt]sx?$/;
 const maxFolders = 12;
@@ -57,15 +56,14 @@ export function typedImportPath(source: string, testPath: string): string {
   return path.replace(/\.([cm])ts$/, ".$1js").replace(/\.tsx?$/, needsExtension ? ".js" : "");
 }
 
-/** Whether the text of a test file imports this source file. */
-export function importsFile(text: string, source: string, testPath: string): boolean {
+/** Whether a test file imports this source file. */
+export function importsFile(suite: Suite, source: string, testPath: string): boolean {
   const url = importPath(source, testPath, true);
   const path = importPath(source, testPath, false);
-  const names: unknown[] = [url, path, path.replace(/\.tsx?$/, ""), path.replace(/tsx?$/, "js")];
-  const file = parseFile(text);
-  if (file === null) return text.includes(path.replace(/\.\w+$/, ""));
-  return nodesIn(file).some((node) => node.type === "Literal" && names.includes(node.value));
+  return suite.imports([url, path, path.replace(/\.tsx?$/, ""), path.replace(/tsx?$/, "js")]);
 }
+
+export const suiteAt = (path: string): Suite => readSuite(readFileSync(path, "utf8"));
 
 function testsBelow(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
@@ -82,13 +80,13 @@ function rootOf({ path }: Target): string {
 /** Whether a generated file tests the target's export under an id that no machine of its source file has any more. */
 function hasFormerName(path: string, target: Target, all: readonly Target[]): boolean {
   if (!testEnding.test(path) || !path.replace(testEnding, "").endsWith(".coverage")) return false;
-  const text = readFileSync(path, "utf8");
-  if (!/^\/\/ .*ritten by `?quorate /m.test(text)) return false;
-  const name = machineNameIn(text, target.from);
+  const suite = suiteAt(path);
+  if (!suite.isGenerated) return false;
+  const name = suite.machineName(target.from);
   const neighbours = all.filter((one) => one.path === target.path);
   if (name === undefined || neighbours.some(({ model }) => model.name === name)) return false;
   // One export can hold several machines, and then nothing says which of them was renamed.
-  return neighbours.every((one) => one === target || machineNameIn(text, one.from) === undefined);
+  return neighbours.every((one) => one === target || suite.machineName(one.from) === undefined);
 }
 
 /** Returns the path of a machine's existing test file, or else the first choice for a new one. */
@@ -104,8 +102,8 @@ export function testPathOf(target: Target, all: readonly Target[], out: string |
   if (hasOwnModel(target) && existsSync(earlier)) return earlier;
   // Node.js 20 cannot run the TypeScript that was written for another runner.
   const canRun = (path: string): boolean =>
-    runner !== "node:test" || !/tsx?$/.test(path) || /from ["']node:test/.test(readFileSync(path, "utf8"));
-  const isAbout = (path: string): boolean => importsFile(readFileSync(path, "utf8"), target.path, path) && canRun(path);
+    runner !== "node:test" || !/tsx?$/.test(path) || suiteAt(path).isForNodeTest;
+  const isAbout = (path: string): boolean => importsFile(suiteAt(path), target.path, path) && canRun(path);
   const own =
     others.find((path) => [stem, earlierStem].includes(basename(path).replace(testEnding, "")) && isAbout(path)) ??
     others.find((path) => hasFormerName(path, target, all) && isAbout(path));

@@ -1,5 +1,6 @@
 /** Shrinks a failing test to fewer steps, so that the failure is easier to read and to reproduce by hand. */
 import { configurationOf } from "../engine/items.ts";
+import { shrink } from "../engine/shrink.ts";
 import { timeLimit } from "./waiting.ts";
 import { repeatTests, Walk, type SearchedPlan, type PlanTest } from "../plan/plan.ts";
 
@@ -26,10 +27,10 @@ export async function shortened(
   run: (test: PlanTest) => Promise<StepFailure | null>,
 ): Promise<StepFailure> {
   let shortest = failure;
+  const last = test.steps[failure.at]?.label ?? "";
   let labels = test.steps.slice(0, failure.at + 1).map(({ label }) => label);
   let tries = 0;
   const isLate = timeLimit(maxMs);
-  const isOver = (): boolean => tries >= maxTries || isLate();
   /** Whether a shorter sequence also fails at its last step. Its expectations are recomputed from the chart. */
   const fails = async (fewer: readonly string[]): Promise<boolean> => {
     const [shorter] = repeatTests(plan.model, [{ start: test.start, labels: fewer }]);
@@ -41,13 +42,12 @@ export async function shortened(
     return true;
   };
 
-  const last = labels.at(-1) ?? "";
   let isFound = false;
   for (const way of shortPaths(plan, test, failure.at))
     isFound ||= way.length < failure.at && (await fails([...way, last]));
-  for (let length = labels.length - 1; length > 0 && !isFound && !isOver(); length = Math.floor(length / 2)) {
-    for (let at = 0; at + length < labels.length && !isOver();)
-      if (!(await fails(labels.toSpliced(at, length)))) at += length;
+  for (const fewer of isFound ? [] : shrink(() => labels)) {
+    if (tries >= maxTries || isLate()) break;
+    if (fewer.at(-1) === last) await fails(fewer);
   }
   return { ...failure, message: shortest.message, path: labels };
 }

@@ -1,10 +1,8 @@
 /**
  * Writes a plan as a test file. The same plan always gives the same bytes. When a file is regenerated, its existing tests are reused
- * (read-test-file.ts), so that a small edit of the chart changes few lines.
+ * (suite.ts), so that a small edit of the chart changes few lines.
  */
-import { formatStubs } from "../engine/chart.ts";
 import { startsOf } from "../plan/explore.ts";
-import { defaultCase } from "../engine/inputs.ts";
 import { type AnyModel, rulesOf } from "../engine/model.ts";
 import type { SearchedPlan, PlanStep, PlanTest, Violation } from "../plan/plan.ts";
 import { Assertions, fieldsOf } from "./assertions.ts";
@@ -13,6 +11,7 @@ import { sharePrefixes } from "./prefixes.ts";
 import { printable } from "../engine/printable.ts";
 import { causeOf, isIgnored, titlesOf, type Names, type TestPart } from "./titles.ts";
 import { Expression, filled, isVariableName, literal, quoted } from "../engine/values.ts";
+import { argumentsOf, baseOf, formatStep, specOf, type StepSpec, withActorName } from "../engine/step.ts";
 import { repeatedSteps, withTimes } from "./repeats.ts";
 import { variablesIn, withTypeArguments } from "./written-code.ts";
 
@@ -87,15 +86,12 @@ function usedParts(plan: SearchedPlan): AnyModel {
   const { model, tests, graph } = plan;
   const failing = plan.invariants?.violations.map(({ test }) => test) ?? [];
   const steps = [...tests, ...failing].flatMap((test) => test.steps);
-  const labels = new Set(steps.map(({ label, guards }) => label.slice(0, label.length - formatStubs(guards).length)));
-  const stubbed = new Set(steps.flatMap(({ guards = {} }) => Object.keys(guards)));
-  const ended = new Set(
-    [...labels].flatMap((label) => {
-      const [, id = "", outcome = ""] = /^(.*)=([^=]*)$/s.exec(label) ?? [];
-      return [`${id}=${outcome}`, `${graph.chart.actors.get(id) ?? id}=${outcome}`];
-    }),
+  const used = new Set(
+    steps.map(specOf).flatMap((step) => [step, withActorName(step, graph.chart.actors)].map(baseOf)),
   );
-  const pick = (all: object | undefined, isUsed: (group: string, name: string) => boolean): object | undefined => {
+  const stubbed = new Set(steps.flatMap(({ guards = {} }) => Object.keys(guards)));
+  const pick = (all: object | undefined, kind: StepSpec["kind"]): object | undefined => {
+    const isUsed = (target: string, name: string): boolean => used.has(baseOf({ kind, target, case: name }));
     const groups = Object.entries(all ?? {}).map(
       ([group, cases]) =>
         [group, Object.fromEntries(Object.entries(cases as object).filter(([name]) => isUsed(group, name)))] as const,
@@ -105,8 +101,8 @@ function usedParts(plan: SearchedPlan): AnyModel {
   };
   return {
     ...model,
-    events: pick(model.events, (type, name) => labels.has(name === defaultCase ? type : `${type}:${name}`)),
-    outcomes: pick(model.outcomes, (actor, name) => ended.has(`${actor}=${name}`)),
+    events: pick(model.events, "send"),
+    outcomes: pick(model.outcomes, "settle"),
     outsideGuards: model.outsideGuards?.filter(
       (name) => stubbed.has(name) || startsOf(model).some(([start]) => start.includes(name)),
     ),
@@ -211,7 +207,7 @@ class TestWriter {
   }
 
   #violation({ invariant, test: { start, steps } }: Violation): string {
-    const labels = withTimes(steps.map((step) => quoted(this.#formatStep(step))));
+    const labels = withTimes(steps.map((step) => quoted(this.#label(step))));
     const chart = `    const chart = ${startCode(start)}`;
     return [
       "  // This test has found a fault, and fails until the chart or the invariant is corrected.",
@@ -227,7 +223,7 @@ class TestWriter {
       before
         .filter((step) => !isIgnored(step))
         .map((step) => ({
-          code: quoted(this.#formatStep(step)),
+          code: quoted(this.#label(step)),
           state: this.#names.states.get(step.expect.states[0] ?? "") ?? "",
           cause: causeOf(step, this.#names),
         })),
@@ -241,7 +237,7 @@ class TestWriter {
     const whole = (title: string, start: string, before: readonly PlanStep[], own = before): WrittenTest[] => {
       const first = tests.find((one) => one.start === start)?.first;
       const steps = [...before, ...own].map((step, at) => ({
-        called: this.#formatStep(step),
+        called: this.#label(step),
         step,
         isAsserted: at >= before.length,
       }));
@@ -256,7 +252,7 @@ class TestWriter {
         title: invariantTitle(invariant),
         start,
         first,
-        steps: steps.map((step) => ({ called: this.#formatStep(step), step, isAsserted: false })),
+        steps: steps.map((step) => ({ called: this.#label(step), step, isAsserted: false })),
       })),
     ];
   }
@@ -266,7 +262,7 @@ class TestWriter {
     const first = this.#plan.tests.find((test) => test.start === start)?.first;
     if (first === undefined) return "";
     const { states, parts } = this.#assertions.ofStart(first);
-    const call = formatStep(`    ${startCode(start)}.is(`, [states], parts.length === 0 ? null : parts);
+    const call = formatAssertion(`    ${startCode(start)}.is(`, [states], parts.length === 0 ? null : parts);
     return [`  it(${quoted(startTitle(start))}, () => {`, call, "  });"].join("\n");
   }
 
@@ -305,7 +301,7 @@ class TestWriter {
     for (const [at, step] of steps.entries()) {
       const call = callOf(step);
       if (call === undefined) lines.push(this.#step(step));
-      else labels.push(quoted(this.#formatStep(step)));
+      else labels.push(quoted(this.#label(step)));
       if (call === undefined || call === callOf(steps[at + 1])) continue;
       lines.push(formatCall(`    chart.${call}(`, withTimes(labels)));
       labels = [];
@@ -319,22 +315,19 @@ class TestWriter {
     ].join("\n");
   }
 
-  /** Formats a step as an argument of `TestChart.after`. */
-  #formatStep(step: PlanStep): string {
-    if (step.kind === "send") return step.label;
-    if (step.kind === "advance") return `${step.ms} ms${formatStubs(step.guards)}`;
-    return `${this.#plan.graph.chart.actors.get(step.child) ?? step.child}${step.label.slice(step.child.length)}`;
+  /** A written step has the display name of its actor, and the duration of its wait. */
+  #written(step: PlanStep): StepSpec {
+    const spec = withActorName(specOf(step), this.#names.actors);
+    return step.kind === "advance" ? { ...spec, case: "", ms: step.ms } : spec;
+  }
+
+  #label(step: PlanStep): string {
+    return formatStep(this.#written(step));
   }
 
   #step(step: PlanStep): string {
-    const guard = formatStubs(step.guards).slice(1);
-    const args =
-      step.kind === "advance"
-        ? [String(step.ms), ...(guard === "" ? [] : [quoted(guard)])]
-        : step.kind === "send"
-          ? [quoted(step.label)]
-          : [this.#names.actors.get(step.child) ?? step.child, step.label.slice(step.child.length + 1)].map(quoted);
-    return formatStep(`    chart.${step.kind}(`, args, this.#assertions.ofStep(step));
+    const args = argumentsOf(this.#written(step)).map((one) => (typeof one === "string" ? quoted(one) : String(one)));
+    return formatAssertion(`    chart.${step.kind}(`, args, this.#assertions.ofStep(step));
   }
 }
 
@@ -346,7 +339,7 @@ function withObject(open: string, value: object): string {
 }
 
 /** Formats a call whose last argument is an object with the properties `parts`. */
-function formatStep(open: string, args: readonly string[], parts: readonly string[] | null): string {
+function formatAssertion(open: string, args: readonly string[], parts: readonly string[] | null): string {
   const head = `${open}${args.join(", ")}`;
   if (parts === null || parts.length === 0) return `${head}${parts === null ? "" : ", {}"});`;
   const flat = `${head}, { ${parts.join(", ")} });`;

@@ -1,25 +1,27 @@
-/** Reads a generated test file as data: its model, its checks, and its steps with what they expect. */
+/** Evaluates what a generated test file declares: its model, its checks, and what its steps expect. */
 import { runInThisContext } from "node:vm";
 import { childOf } from "../engine/children.ts";
-import { callsIn, methodOf, testsIn } from "./read-test-file.ts";
 import { seeded } from "../engine/freeze.ts";
 import { chainsIn } from "../engine/closures.ts";
 import { machineIn } from "../infer/machine-factories.ts";
-import { nameOf, nodesIn, parseFile, type Syntax } from "../engine/syntax.ts";
+import { nameOf, nodesIn, type Syntax } from "../engine/syntax.ts";
 import { type AnyModel, isMachine, modelOf } from "../engine/model.ts";
-import type { Checks, Seen, StepResult } from "../run/test-chart.ts";
+import { type Checks, engineOf, type Seen, type StepResult } from "../run/test-chart.ts";
 import { times, untyped } from "../run/test-model.ts";
 import { anything, serializedAs } from "../engine/values.ts";
+import type { StepSpec } from "../engine/step.ts";
+import type { Suite } from "./suite.ts";
+import type { Inputs } from "../engine/inputs.ts";
 
 /** A step of the file. The tests that begin with the same steps share them, so the steps form a tree. */
-export interface ScriptStep {
+export interface ScriptStep extends StepSpec {
   /** The step as an argument of `TestChart.after`, or the name of a start. */
   readonly label: string;
   readonly next: Map<string, ScriptStep>;
   /** The events that must be ignored after the step. */
   readonly ignored: Set<string>;
-  /** The call that asserts the step, without its expectation. */
-  call?: { readonly method: string; readonly args: readonly unknown[] };
+  /** Whether a test takes the step with the method of its kind, and not only with `after`. */
+  isCalled?: boolean;
   expected?: StepResult & Seen;
   /** Whether `TestChart.is` asserts the step, so that `to` has all active states. */
   isWhole?: boolean;
@@ -44,18 +46,18 @@ export interface Subject {
 class Values {
   readonly #text: string;
   readonly #known: Map<string, unknown>;
-  readonly constants = new Map<string | undefined, Syntax>();
+  readonly constants: Suite["constants"];
 
-  constructor(text: string, file: Syntax, { from, factory }: Subject) {
+  constructor({ text, constants }: Suite, { from, factory }: Subject) {
     this.#text = text;
+    this.constants = constants;
     this.#known = new Map(Object.entries({ anything, machineIn, seeded, serializedAs, times, untyped }));
     if (factory !== undefined) this.#known.set(from.name === "default" ? "make" : from.name, factory);
-    for (const node of nodesIn(file))
-      if (node.type === "VariableDeclarator" && node.init) this.constants.set(nameOf(node.id), node.init);
   }
 
   /** @param prefix `async` for an expression with `await`, whose result is then a promise */
   of(nodes: readonly Syntax[], prefix = ""): unknown[] {
+    if (nodes.length === 0) return [];
     const names = [...new Set(nodes.flatMap(chainsIn).map(([name = ""]) => name))];
     for (const name of names) {
       const constant = this.constants.get(name);
@@ -77,9 +79,8 @@ class Values {
 }
 
 /** Builds the model that a file declares. A factory gets the file's arguments, since today's guess may be another. */
-async function modelIn(file: Syntax, values: Values, { model, from, factory }: Subject): Promise<AnyModel> {
-  const call = callsIn(file).find((one) => /^(define|test)Model$/.test(methodOf(one)));
-  const [source, options] = call?.arguments ?? [];
+async function modelIn(suite: Suite, values: Values, { model, from, factory }: Subject): Promise<AnyModel> {
+  const [source, options] = suite.argumentsOf("defineModel", "testModel");
   const local = source?.type === "CallExpression" ? source.arguments[0] : source;
   const code = factory === undefined || local === undefined ? undefined : values.constants.get(nameOf(local));
   const [made] = await Promise.resolve(code === undefined ? [] : values.of([code], "async"));
@@ -88,38 +89,26 @@ async function modelIn(file: Syntax, values: Values, { model, from, factory }: S
   return modelOf(machine, options === undefined ? {} : (values.of([options])[0] as object));
 }
 
-function stepIn(steps: Map<string, ScriptStep>, label: string): ScriptStep {
-  const step = steps.get(label) ?? { label, next: new Map(), ignored: new Set() };
-  steps.set(label, step);
-  return step;
-}
-
-function labelOf(method: string, [first, second]: readonly unknown[]): string {
-  if (method === "settle") return `${String(first)}=${String(second)}`;
-  return method === "advance" ? `${String(first)} ms${typeof second === "string" ? ` ${second}` : ""}` : String(first);
-}
-
-function readTests(file: Syntax, values: Values): Map<string, ScriptStep> {
+function treeOf({ tests }: Suite, values: Values, inputs: Inputs): Map<string, ScriptStep> {
   const starts = new Map<string, ScriptStep>();
-  for (const test of testsIn(file)) {
-    // The test of a broken rule asserts none of its steps.
-    if (callsIn(test).some((call) => methodOf(call) === "holds")) continue;
-    let at: ScriptStep | undefined;
-    for (const call of callsIn(test)) {
-      const method = methodOf(call);
-      if (method === "startChart") at = stepIn(starts, values.of(call.arguments.slice(1)).join());
-      if (at === undefined || !/^(after|ignore|is|send|settle|advance)$/.test(method)) continue;
-      const all = values.of(call.arguments);
-      const args = all.filter((one) => typeof one !== "object");
-      if (method === "ignore") for (const label of args) at.ignored.add(String(label));
-      else if (method === "is") Object.assign(at, { expected: { ...(all[1] as Seen), to: all[0] }, isWhole: true });
+  const stepIn = (steps: typeof starts, label: string, kind?: StepSpec["kind"]): ScriptStep => {
+    const step = steps.get(label) ?? { ...inputs.parse(label, kind), label, next: new Map(), ignored: new Set() };
+    steps.set(label, step);
+    return step;
+  };
+  for (const { start, calls, isSkipped } of tests.filter(({ isPlanned }) => isPlanned)) {
+    let at = stepIn(starts, start, "start");
+    for (const { method, labels, expected } of calls) {
+      const [first, second] = values.of(expected);
+      if (method === "is") Object.assign(at, { expected: { ...(second as Seen), to: first }, isWhole: true });
+      else if (method === "ignore") for (const label of labels) at.ignored.add(label);
       else {
-        for (const label of method === "after" ? args : [labelOf(method, args)]) {
-          at = stepIn(at.next, String(label));
-          at.isRun ||= methodOf(test) !== "skip";
+        for (const label of labels) {
+          at = stepIn(at.next, label);
+          at.isRun ||= !isSkipped;
         }
-        if (method !== "after") at.call = { method, args };
-        if (all.length > args.length) at.expected = all.at(-1) as StepResult;
+        if (method !== "after") Object.assign(at, inputs.parse(at.label, method), { isCalled: true });
+        if (first !== undefined) at.expected = first as StepResult;
       }
     }
   }
@@ -144,11 +133,10 @@ export function valuesIn(script: Script): unknown[] {
 }
 
 /** @throws Error if the file has code that the command does not write, or if its factory throws */
-export async function readScript(text: string, subject: Subject): Promise<Script> {
-  const file = parseFile(text);
-  if (file === null) throw new Error("it has a syntax error");
-  const values = new Values(text, file, subject);
-  const [checks] = values.of(callsIn(file).find((one) => methodOf(one) === "startChartWith")?.arguments ?? []);
-  const model = await modelIn(file, values, subject);
-  return { model, checks: checks as Checks | undefined, starts: readTests(file, values) };
+export async function scriptOf(suite: Suite, subject: Subject): Promise<Script> {
+  if (!suite.isValid) throw new Error("it has a syntax error");
+  const values = new Values(suite, subject);
+  const [checks] = values.of(suite.argumentsOf("startChartWith"));
+  const model = await modelIn(suite, values, subject);
+  return { model, checks: checks as Checks | undefined, starts: treeOf(suite, values, engineOf(model).inputs) };
 }

@@ -1,6 +1,6 @@
 /** Generates test titles that say what happens: which events lead through which states, or what they change. */
-import { formatStubs } from "../engine/chart.ts";
 import type { PlanStep, PlanTest } from "../plan/plan.ts";
+import { formatStubs, specOf } from "../engine/step.ts";
 
 /** One `it` block of a generated file. */
 export interface TestPart extends Pick<PlanTest, "start" | "first" | "steps"> {
@@ -36,11 +36,9 @@ export function causeOf(step: PlanStep, { actors }: Names): string {
 
 /** Names a step with its payload and its stubbed guards: `SAVE (no name) if isOnline`. */
 function detailOf(step: PlanStep, names: Names): string {
-  const stubs = formatStubs(step.guards);
-  const owner = step.kind === "send" ? step.event.type : step.kind === "settle" ? step.child : step.label;
-  const payload = step.label.slice(owner.length + 1, step.label.length - stubs.length);
+  const payload = step.kind === "advance" ? "" : specOf(step).case;
   const isPlain = payload === "" || (step.kind === "settle" && /^(done|error|snapshot)$/.test(payload));
-  return `${causeOf(step, names)}${isPlain ? "" : ` (${payload})`}${stubs}`;
+  return `${causeOf(step, names)}${isPlain ? "" : ` (${payload})`}${formatStubs(step.guards)}`;
 }
 
 /** Lists steps in order, and counts repetitions: `JOIN 3 times and START`. */

@@ -12,6 +12,7 @@ import { findModel } from "#coverage/infer/infer-model";
 import type { SearchedPlan } from "#coverage/plan/plan";
 import { planWithSearch } from "#coverage/check/plan-tests";
 import { steadyPlan } from "#coverage/run/steady";
+import { readSuite } from "#coverage/suite/suite";
 
 export function machineOf(config: string): xstate.AnyStateMachine {
   const make = runInThisContext(
@@ -43,7 +44,9 @@ export const listedFileOf = (plan: SearchedPlan): string =>
 export const write = (config: string): string => listedFileOf(planOf(machineOf(config)));
 
 export const compared = (text: string, plan: SearchedPlan): Promise<Compared> =>
-  compareTests(text, { model: defineModel(plan.model.machine), from: { name: "machine" } }, plan, { isInferred: true });
+  compareTests(readSuite(text), { model: defineModel(plan.model.machine), from: { name: "machine" } }, plan, {
+    isInferred: true,
+  });
 
 export async function differences(text: string, config: string): Promise<string[]> {
   return (await compared(text, planOf(machineOf(config)))).differences.map(({ kind, message }) => `${kind} ${message}`);

@@ -1,7 +1,7 @@
 /** docs/reference/FINDINGS.md: what depends on a whole project, which is its parents, packages, types and environment. */
 import { afterEach, expect, it, vi } from "vitest";
 import type { MachineCheck } from "#coverage/project/check";
-import { withChecksum } from "#coverage/project/meaning";
+import { withChecksum } from "#coverage/suite/meaning";
 import { useProject } from "./project.ts";
 
 const { write, read, quorate, generate } = useProject();

@@ -13,6 +13,7 @@ import { type SearchedPlan, withFewerSteps } from "#coverage/plan/plan";
 import { mutateFile, planOfFile } from "#coverage/project/file-figures";
 import { sized } from "#test/support/short-run";
 import { compared, differences, edited, listedFileOf, machineOf, planOf, write } from "./chart-source.ts";
+import { readSuite } from "#coverage/suite/suite";
 
 const shop = `((mayPay, hasCredit = ({ event }) => !event.isBlocked) => ({ initial: "cart", context: { discount: 0 }, states: {
   cart: { on: { order: "address" } },
@@ -170,7 +171,7 @@ it("a new payload in a model is a difference", async () => {
   const from = { path: "./m.mjs", name: "model", isModel: true };
   const file = emit(planWithSearch(modelOf({ low: {} })), { runner: "node:test", from });
   const model = modelOf({ low: {}, high: {} });
-  const found = await compareTests(file, { model, from }, planWithSearch(model), { isInferred: false });
+  const found = await compareTests(readSuite(file), { model, from }, planWithSearch(model), { isInferred: false });
   expect(found.differences).toEqual([{ kind: "new", message: 'the case "dim:high" of the model' }]);
 });
 

@@ -13,9 +13,9 @@ import { chartSut, runPlan } from "#coverage/coverage";
 import { emit } from "#coverage/suite/emit";
 import { findModel } from "#coverage/infer/infer-model";
 import { planWithSearch } from "#coverage/check/plan-tests";
-import { readKept } from "#coverage/suite/read-test-file";
 import { steadyPlan } from "#coverage/run/steady";
 import type { KeptTest } from "#coverage/engine/inputs";
+import { keptTests, readSuite } from "#coverage/suite/suite";
 import type { SearchedPlan } from "#coverage/plan/plan";
 import { bugs } from "./bugs.ts";
 import { compared, listedFileOf } from "./chart-source.ts";
@@ -68,7 +68,10 @@ it("the written tests pass, each is short, and they stay as they are", async () 
     const options = { runner: "vitest", from: { ...loaded.from, path: `../${name}.mjs` } } as const;
     const text = emit(plan, options);
     // Planned again from its own file, it is the same.
-    const again = steadyPlan(planWithSearch(plan.model, { keep: readKept(text), routes, maxSteps: 10 }), machine);
+    const again = steadyPlan(
+      planWithSearch(plan.model, { keep: keptTests(readSuite(text)), routes, maxSteps: 10 }),
+      machine,
+    );
     expect(emit(again.plan, options)).toBe(text);
     await writeFile(join(dir, "written", `${name}.test.mjs`), text);
     const lengths = text

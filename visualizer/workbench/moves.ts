@@ -8,6 +8,7 @@ import { isDeepStrictEqual, types } from "node:util";
 import { attempt } from "#coverage/engine/recording-proxy";
 import {
   type AnyEvent,
+  isAnonymousId,
   liveChildren,
   messageOf,
   nextDueMs,
@@ -16,30 +17,24 @@ import {
   Stepper,
   type World,
 } from "#coverage/engine/world";
+import { baseOf, specOf, type StepSpec } from "#coverage/engine/step";
 import { type ChartDefinition, chartWithParams } from "../chart/definition.ts";
 import { candidatesByLeaf, isGuarded } from "../application/step-outcome.ts";
 import { anonymousIn, renumbered } from "./anonymous-children.ts";
 
-/** A move is plain data, so that it can be repeated after the file has changed. */
-export interface Move {
-  /** The label of an input of the model, such as `PAY:large`. */
-  readonly label: string;
+/** A move is a step with the user's choices. It is plain data, so that it can be repeated after the file has changed. */
+export interface Move extends StepSpec {
   /** The guards whose results were overridden. */
   readonly guards: Decisions;
-  /** Present if the model has no such input. */
-  readonly custom?: CustomInput;
+  /**
+   * The payload, output or error of a custom move, which is no input of the model; empty for none. The case of a custom
+   * outcome is `done` or `error`.
+   */
+  readonly json?: string;
   /** The anonymous children that ran before the move, if it concerns one of them. */
   readonly anonymous?: readonly string[];
   /** What the model's input has sent, because the next version of the model may propose something else, or nothing. */
-  readonly sent?: CustomInput;
-}
-
-export interface CustomInput {
-  readonly kind: "send" | "done" | "error";
-  /** The event's type, or the id of the invoked actor. */
-  readonly target: string;
-  /** The payload, output or error; empty for none. */
-  readonly json: string;
+  readonly sent?: Move;
 }
 
 export interface AppliedMove {
@@ -58,9 +53,15 @@ export interface OfferedMove {
 /** A click on a delayed transition lets at most this many earlier timers fire. */
 const maxTimers = 20;
 
-export function outcomeOf({ kind, json }: CustomInput): Outcome {
+export function customMove(kind: "send" | "done" | "error", target: string, json: string): Move {
+  return kind === "send"
+    ? { kind, target, case: "", guards: {}, json }
+    : { kind: "settle", target, case: kind, guards: {}, json };
+}
+
+export function outcomeOf({ case: end, json = "" }: Move): Outcome {
   const value: unknown = json === "" ? undefined : JSON.parse(json);
-  if (kind === "done") return { done: value };
+  if (end === "done") return { done: value };
   return { error: value === undefined || typeof value === "string" ? new Error(value ?? "failed") : value };
 }
 
@@ -69,17 +70,15 @@ function anonymousOf(world: World): string[] {
 }
 
 function withIds(world: World, move: Move): Move {
-  return anonymousIn([move.label]).length > 0 ? { ...move, anonymous: anonymousOf(world) } : move;
+  return move.kind === "settle" && isAnonymousId(move.target) ? { ...move, anonymous: anonymousOf(world) } : move;
 }
 
 /** Returns a move of an earlier run with the ids that its child has in this one. */
 function inThisRun(world: World, move: Move): Move {
-  const { label, custom, sent, anonymous } = move;
+  const { sent, anonymous } = move;
   if (anonymous === undefined) return move;
   const now = anonymousOf(world);
-  const moved = (one: CustomInput): CustomInput => ({ ...one, target: renumbered(one.target, anonymous, now) });
-  const inputs = { ...(custom && { custom: moved(custom) }), ...(sent && { sent: moved(sent) }) };
-  return { ...move, label: renumbered(label, anonymous, now), ...inputs };
+  return { ...renumbered(move, anonymous, now), ...(sent && { sent: renumbered(sent, anonymous, now) }) };
 }
 
 /** Returns undefined if JSON would change the value. */
@@ -106,7 +105,7 @@ export class Moves {
 
   start(input: unknown, guards: Decisions): AppliedMove {
     return this.#applied(
-      { label: "start", guards },
+      { kind: "start", target: "", case: "", guards },
       this.#stepper.decided(guards, () => this.#stepper.start(input)),
     );
   }
@@ -123,10 +122,10 @@ export class Moves {
         .filter(
           (kind) => !inputs.some((input) => input.kind === "settle" && input.child === id && kind in input.outcome),
         )
-        .map((kind): Move => ({ label: `${id}=${kind}`, guards: {}, custom: { kind, target: id, json: "" } })),
+        .map((kind) => customMove(kind, id, "")),
     );
     return [
-      ...inputs.map((input) => ({ input, move: { label: input.label, guards: {} } })),
+      ...inputs.map((input) => ({ input, move: { ...specOf(input), guards: {} } })),
       ...unlisted.map((move) => ({ input: undefined, move })),
     ];
   }
@@ -137,17 +136,15 @@ export class Moves {
    */
   find(world: World, label: string): OfferedMove | undefined {
     const offered = this.offered(world);
-    const plainLabelOf = (input: Input | undefined): string | undefined => {
-      if (input?.kind === "send") return input.type;
-      return input?.kind === "settle" ? `${input.child}=${"error" in input.outcome ? "error" : "done"}` : undefined;
+    const hasPlainLabel = ({ input, move }: OfferedMove): boolean => {
+      const end = input?.kind === "settle" && ("error" in input.outcome ? "error" : "done");
+      return input !== undefined && input.kind !== "advance" && baseOf({ ...move, case: end || "" }) === label;
     };
-    return (
-      offered.find(({ move }) => move.label === label) ?? offered.find(({ input }) => plainLabelOf(input) === label)
-    );
+    return offered.find(({ move }) => baseOf(move) === label) ?? offered.find(hasPlainLabel);
   }
 
   /** Whether the machine reads anything of a move's event but its type and its sender. */
-  readsPayload(world: World, { input, move: { custom, guards } }: OfferedMove): boolean {
+  readsPayload(world: World, { input, move }: OfferedMove): boolean {
     let isRead = false;
     const watched = (event: AnyEvent): AnyEvent => {
       const note = (name: string | symbol): void => {
@@ -162,11 +159,11 @@ export class Moves {
     const stepper = this.#stepper;
     const settle = (child: string, outcome: Outcome): Step =>
       stepper.settled(world, child, watched(outcomeEvent(child, outcome)), !("snapshot" in outcome));
-    stepper.decided(guards, () => {
+    stepper.decided(move.guards, () => {
       if (input?.kind === "send")
         stepper.send(world, watched(attempt(() => this.inputs.eventOf(world, input)) ?? { type: input.type }));
       else if (input?.kind === "settle") settle(input.child, input.outcome);
-      else if (custom !== undefined) settle(custom.target, outcomeOf(custom));
+      else if (input === undefined) settle(move.target, outcomeOf(move));
     });
     return isRead;
   }
@@ -184,31 +181,32 @@ export class Moves {
    */
   repeat(world: World, original: Move): AppliedMove | undefined {
     const { sent, ...move } = inThisRun(world, original);
-    const found = move.custom === undefined ? this.find(world, move.label) : undefined;
+    const found = move.json === undefined ? this.find(world, baseOf(move)) : undefined;
     const offered = found && { ...found, move: { ...found.move, guards: move.guards } };
     const isSame = (one: OfferedMove): boolean =>
       isDeepStrictEqual(this.sentBy(world, one.move), sent) || !this.readsPayload(world, one);
     const next =
-      sent === undefined || (offered && isSame(offered)) ? (offered?.move ?? move) : { ...move, custom: sent };
+      sent === undefined || (offered && isSame(offered)) ? (offered?.move ?? move) : { ...sent, guards: move.guards };
     const applied = this.apply(world, next);
     return applied && { ...applied, original: withIds(world, inThisRun(world, original)) };
   }
 
   /** Returns what an input of the model sends, if that is constant and JSON can express it. */
-  sentBy(world: World, { label, custom }: Move): CustomInput | undefined {
-    const input = custom === undefined ? this.inputs.named(world, label) : undefined;
-    if (input === undefined || input.kind === "advance") return custom;
+  sentBy(world: World, move: Move): Move | undefined {
+    if (move.json !== undefined) return { ...move, guards: {} };
+    const input = this.inputs.named(world, baseOf(move));
+    if (input === undefined || input.kind === "advance") return undefined;
     if (input.kind === "send") {
       const cases = this.#model.events?.[input.type] as Readonly<Record<string, unknown>> | undefined;
       const json = exactJson(cases?.[input.payloadCase] ?? {});
-      return json === undefined ? undefined : { kind: "send", target: input.type, json };
+      return json === undefined ? undefined : customMove("send", input.type, json);
     }
     const [[kind, value] = []] = Object.entries(input.outcome) as [string, unknown][];
     const isPlainError = kind === "error" && types.isNativeError(value) && Object.keys(value).length === 0;
     const json = exactJson(isPlainError ? value.message : value);
     return json === undefined || (kind !== "done" && kind !== "error")
       ? undefined
-      : { kind, target: input.child, json };
+      : customMove(kind, input.child, json);
   }
 
   /**
@@ -225,9 +223,9 @@ export class Moves {
   ): AppliedMove[] {
     const offered = this.offered(world);
     const isTimer = world.timers.some(({ event }) => event.type === transition.event);
-    const direct = offered.filter(({ input, move: { custom } }) => {
+    const direct = offered.filter(({ input, move }) => {
       const types =
-        input === undefined ? [`xstate.${custom?.kind}.actor.${custom?.target}`] : this.inputs.typesOf(world, input);
+        input === undefined ? [outcomeEvent(move.target, outcomeOf(move)).type] : this.inputs.typesOf(world, input);
       return isTimer ? input?.kind === "advance" : types.some((type) => matches(transition.event, type));
     });
     // An eventless transition, or one for a raised event, can follow from any move.
@@ -286,17 +284,18 @@ export class Moves {
     return typeof guard === "object" && guard !== null && "type" in guard ? String(guard.type) : id;
   }
 
-  #step(world: World, { label, guards, custom }: Move): Step | undefined {
+  #step(world: World, move: Move): Step | undefined {
+    const { kind, target, guards, json } = move;
     const stepper = this.#stepper;
-    if (custom?.kind === "send") {
-      const event = { ...(JSON.parse(custom.json) as object), type: custom.target };
+    if (json !== undefined && kind === "send") {
+      const event = { ...(JSON.parse(json) as object), type: target };
       return stepper.decided(guards, () => stepper.send(world, event));
     }
-    if (custom !== undefined) {
-      if (!liveChildren(world).some(({ id }) => id === custom.target)) return undefined;
-      return stepper.decided(guards, () => stepper.settle(world, custom.target, outcomeOf(custom)));
+    if (json !== undefined) {
+      if (!liveChildren(world).some(({ id }) => id === target)) return undefined;
+      return stepper.decided(guards, () => stepper.settle(world, target, outcomeOf(move)));
     }
-    const input = this.inputs.named(world, label);
+    const input = this.inputs.named(world, baseOf(move));
     try {
       return input === undefined ? undefined : this.inputs.take(stepper, world, { ...input, guards })?.step;
     } catch (thrown) {

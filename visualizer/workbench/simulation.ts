@@ -5,10 +5,11 @@ import type { AnyModel } from "#coverage/engine/model";
 import { startsOf } from "#coverage/plan/explore";
 import { sendable } from "#coverage/engine/inputs";
 import type { World } from "#coverage/engine/world";
+import { baseOf, waits } from "#coverage/engine/step";
 import { QuorateError } from "#common/errors";
 import { typedEvent } from "../application/drafts.ts";
 import type { GuardAnswer } from "./page-protocol.ts";
-import { type AppliedMove, type CustomInput, type Move, Moves, type OfferedMove } from "./moves.ts";
+import { type AppliedMove, customMove, type Move, Moves, type OfferedMove } from "./moves.ts";
 
 /** What survives a reload of the file. */
 export interface SavedSimulation {
@@ -72,7 +73,7 @@ export class Simulation {
     const { inputJson, answers } = this;
     const moves = this.path.map(({ move, original }, at) => {
       const before = this.path[at - 1]?.step.world;
-      const sent = before && move.custom === undefined && this.moves.sentBy(before, move);
+      const sent = before && move.json === undefined && this.moves.sentBy(before, move);
       return original ?? { ...move, ...(sent && { sent }) };
     });
     return { start: this.proposed?.[0], inputJson, answers, moves: [...moves, ...this.#kept] };
@@ -160,7 +161,7 @@ export class Simulation {
 
   /** Whether the search may find a better payload for a move, such as one that needs no guard to be overridden. */
   #mayImprove(world: World, { move, step }: AppliedMove): boolean {
-    const offered = this.#isProvisional ? this.moves.find(world, move.label) : undefined;
+    const offered = this.#isProvisional ? this.moves.find(world, baseOf(move)) : undefined;
     if (offered === undefined) return false;
     const isForced = Object.entries(move.guards).some(([key, value]) => this.answers[key] !== value);
     if (this.mustWait(world, offered)) return true;
@@ -208,7 +209,7 @@ export class Simulation {
         this.path.push(applied);
         continue;
       }
-      const lack = /^advance( time)?$/.test(move.label) && move.sent === undefined ? "no timer runs" : move.label;
+      const lack = move.case.startsWith(waits.timer) && move.kind === "advance" ? "no timer runs" : baseOf(move);
       const problem = applied === undefined ? `is not possible: ${lack}` : `throws: ${applied.step.error}`;
       this.#kept = moves.slice(at);
       this.notice = `Step ${at} ${problem}. The steps from there on are tried again after your next edit.`;
@@ -218,11 +219,11 @@ export class Simulation {
 
   #withPayload({ move, input }: OfferedMove, json: string): Move {
     if (json === "") return move;
-    if (input === undefined) return { ...move, custom: { ...(move.custom as CustomInput), json } };
+    if (input === undefined) return { ...move, json };
     if (input.kind === "advance") throw takesNoPayload("a timer");
     if (input.kind === "settle") {
       if ("snapshot" in input.outcome) throw takesNoPayload("a snapshot");
-      return { ...move, custom: { kind: "done" in input.outcome ? "done" : "error", target: input.child, json } };
+      return customMove("done" in input.outcome ? "done" : "error", input.child, json);
     }
     // The model offers a wildcard under an invented type.
     const wildcard = this.moves.chart.transitions.find(
@@ -232,7 +233,7 @@ export class Simulation {
     const event = typedEvent(hasType ? (wildcard?.event ?? input.type) : input.type, json);
     if (typeof event === "string") throw invalid(event);
     const { type, ...payload } = event;
-    return { ...move, custom: { kind: "send", target: type, json: JSON.stringify(payload) } };
+    return customMove("send", type, JSON.stringify(payload));
   }
 }
 

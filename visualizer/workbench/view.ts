@@ -6,7 +6,8 @@ import { PlainReader } from "../application/plain-data.ts";
 import { activePaths, leafPaths } from "#coverage/engine/chart";
 import { describeEffect } from "#coverage/run/test-chart";
 import { literal } from "#coverage/engine/values";
-import { nextDueMs, type Step, type World } from "#coverage/engine/world";
+import { isAnonymousId, nextDueMs, type Step, type World } from "#coverage/engine/world";
+import { baseOf } from "#coverage/engine/step";
 import { shorten } from "../chart/text.ts";
 import { delayText, eventName } from "../chart/wording.ts";
 import type { InputOption, SimulationView, WorkbenchStep } from "./page-protocol.ts";
@@ -48,7 +49,7 @@ export function viewOf(simulation: Simulation): SimulationView {
     contextBefore: new PlainReader(() => 0).read((path.at(-2)?.step.world ?? world).snapshot.context),
     inputs: trials.map(({ offered, step }) => ({
       ...describeInput(moves, world, offered),
-      label: offered.move.label,
+      label: baseOf(offered.move),
       preview: outcomeText(moves, world, step),
       ...(simulation.mustWait(world, offered) && { ...none, preview: "", isWaiting: true }),
     })),
@@ -111,7 +112,7 @@ function actorNameOf({ chart }: Moves, world: World | undefined, id: string): st
   // XState keeps a child of `spawnChild` without an id under the key "undefined".
   const unnamedId = "undefined";
   const [, child] = children.find(([key, one]) => (id === unnamedId ? key : one?.id) === id) ?? [];
-  const src = id === unnamedId || /^x:\d+$/.test(id) ? child?.src : undefined;
+  const src = id === unnamedId || isAnonymousId(id) ? child?.src : undefined;
   const name = typeof src === "string" ? src : isMachine(src) ? src.id : undefined;
   if (id === unnamedId) return name ?? "the spawned actor";
   return chart.actors.get(id) ?? (name === undefined ? id : `${name} (${id})`);
@@ -122,11 +123,11 @@ function describeInput(
   world: World,
   { input, move }: OfferedMove,
 ): Omit<InputOption, "label" | "preview"> {
-  const actorName = (id = ""): string => actorNameOf(moves, world, id);
+  const actorName = (id: string): string => actorNameOf(moves, world, id);
   if (input === undefined)
     return {
-      kind: move.custom?.kind === "done" ? "resolve" : "reject",
-      name: actorName(move.custom?.target),
+      kind: move.case === "done" ? "resolve" : "reject",
+      name: actorName(move.target),
       ...none,
     };
   if (input.kind === "advance")
@@ -169,10 +170,13 @@ function stepOf(
   inputJson: string,
 ): WorkbenchStep {
   const { actors } = moves.chart;
-  const { custom, guards, label } = move;
+  const { kind, guards, json = "" } = move;
   const waitedMs = step.world.nowMs - (before?.nowMs ?? 0);
-  const base =
-    custom === undefined ? label : custom.kind === "send" ? custom.target : `${custom.target}=${custom.kind}`;
+  const actor = actorNameOf(moves, before, move.target);
+  const [, end, rest] = /^(done|error)\b(.*)/s.exec(move.case) ?? [];
+  const outcome =
+    end === undefined ? baseOf({ ...move, target: actor }) : `${actor} ${end === "done" ? end : "failed"}${rest}`;
+  const base = kind === "start" ? kind : kind === "settle" ? outcome : baseOf(move);
   // A delay is named as in the chart, although earlier steps have used up a part of it.
   const timer = before?.timers.find(
     ({ dueMs, event }) => dueMs === step.world.nowMs && event.type.startsWith("xstate.after."),
@@ -182,17 +186,12 @@ function stepOf(
       ? timer === undefined
         ? `wait ${delayText(waitedMs)}`
         : eventName(moves.definition, timer.event.type)
-      : base.replace(/^.*(?==[^=]*$)/s, (id) => actorNameOf(moves, before, id));
+      : base;
   const overrides = Object.entries(guards).map(
     ([key, value]) => `${value ? "if" : "unless"} ${moves.chart.byId.has(key) ? guardText(moves, key) : key}`,
   );
   return {
-    label: [
-      name.replace(/=done\b/, " done").replace(/=error\b/, " failed"),
-      before === undefined ? inputJson : "",
-      custom?.kind === "send" && custom.json === "{}" ? "" : (custom?.json ?? ""),
-      ...overrides,
-    ]
+    label: [name, before === undefined ? inputJson : "", kind === "send" && json === "{}" ? "" : json, ...overrides]
       .filter((part) => part !== "")
       .join(" "),
     states: leafPaths(step.world.snapshot.value),

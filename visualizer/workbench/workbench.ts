@@ -13,6 +13,7 @@ import { MachineProcess } from "./machine-process.ts";
 import { hasSteps, type MachineReply, type Provisional, type WorkbenchOptions } from "./messages.ts";
 import type { SavedSimulation } from "./simulation.ts";
 import { SourceWatcher } from "./source-watcher.ts";
+import { formatStep, parseStep } from "#coverage/engine/step";
 
 const notStarted: SimulationView = {
   steps: [],
@@ -199,8 +200,11 @@ export class Workbench {
   /** Translates a click on the view of an earlier process, whose anonymous children had other ids. */
   #translated(request: SimulationRequest, earlier: SimulationView): SimulationRequest {
     if (request.type !== "input") return request;
-    const idsIn = ({ inputs }: SimulationView): string[] => anonymousIn(inputs.map(({ label }) => label));
-    return { ...request, label: renumbered(request.label, idsIn(earlier), idsIn(this.#view)) };
+    const step = parseStep(request.label);
+    if (step.kind !== "settle") return request;
+    const idsIn = ({ inputs }: SimulationView): string[] =>
+      anonymousIn(inputs.map(({ label }) => parseStep(label).target));
+    return { ...request, label: formatStep(renumbered(step, idsIn(earlier), idsIn(this.#view))) };
   }
 
   async #simulate(request: SimulationRequest): Promise<Json> {

@@ -5,9 +5,9 @@ import { describe, expect, it } from "vitest";
 import { caseName } from "#coverage/infer/case-names";
 import { emit } from "#coverage/suite/emit";
 import { inlineNotices } from "#coverage/suite/inline-actions";
-import { readKept } from "#coverage/suite/read-test-file";
 import { defineModel } from "#coverage/engine/define-model";
 import { type AnyModel } from "#coverage/engine/model";
+import { keptTests, readSuite } from "#coverage/suite/suite";
 import { planWithSearch } from "#coverage/check/plan-tests";
 import { steadyPlan } from "#coverage/run/steady";
 import { failures } from "../failures.ts";
@@ -217,7 +217,7 @@ describe("a file", () => {
     expect(text).toMatch(/^const toS5 = \["OPEN_THE_DOOR_0", /m);
     expect(text.match(/\.after\(\.\.\.toS5\)/g)).toHaveLength(2);
     expect(failures(text, hall)).toEqual([]);
-    expect(readKept(text).map(({ labels }) => labels)).toEqual(
+    expect(keptTests(readSuite(text)).map(({ labels }) => labels)).toEqual(
       plan.tests.map(({ steps }) => steps.map(({ label }) => label)),
     );
   });
@@ -235,7 +235,7 @@ describe("a file", () => {
     const machine = createMachine({ id: "m", context: { [name]: name }, initial: "a", states });
     const odd = write(machine);
     expect([odd.match(/^ {2}it\(/gm)?.length, failures(odd, machine)]).toEqual([2, []]);
-    expect(readKept(odd)).toEqual([{ start: "", labels: [name] }]);
+    expect(keptTests(readSuite(odd))).toEqual([{ start: "", labels: [name] }]);
   });
 });
 

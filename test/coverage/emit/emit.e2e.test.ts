@@ -6,8 +6,8 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { defineModel, type Model } from "#coverage/coverage";
 import { emit, type EmitOptions } from "#coverage/suite/emit";
+import { keptTests, readSuite } from "#coverage/suite/suite";
 import { planWithSearch } from "#coverage/check/plan-tests";
-import { readKept } from "#coverage/suite/read-test-file";
 import type { SearchedPlan } from "#coverage/plan/plan";
 import { counts, door, doorModel, loaderModel } from "../machines.ts";
 import { makeProject } from "../project.ts";
@@ -33,7 +33,7 @@ describe("a file", () => {
     for (const model of [doorModel, loaderModel, defineModel(counts)] as Model[]) {
       const first = emit(planWithSearch(model), options);
       expect(emit(planWithSearch(model), options)).toBe(first);
-      expect(emit(planWithSearch(model, { keep: readKept(first) }), options)).toBe(first);
+      expect(emit(planWithSearch(model, { keep: keptTests(readSuite(first)) }), options)).toBe(first);
     }
   });
 
@@ -41,10 +41,10 @@ describe("a file", () => {
     const plan = planWithSearch(
       defineModel(door, { ...doorModel, inputs: { one: undefined, 'two "quoted"': undefined } }),
     );
-    expect(readKept(emit(plan, options))).toEqual(
+    expect(keptTests(readSuite(emit(plan, options)))).toEqual(
       plan.tests.map(({ start, steps }) => ({
         start,
-        labels: steps.map((step) => (step.kind === "advance" ? `wait ${step.ms}` : step.label)),
+        labels: steps.map((step) => (step.kind === "advance" ? `${step.ms} ms` : step.label)),
       })),
     );
   });
@@ -59,7 +59,7 @@ describe("a file", () => {
       door.implementations,
     );
     const model = defineModel(machine, doorModel);
-    const plan: SearchedPlan = planWithSearch(model, { keep: readKept(old) });
+    const plan: SearchedPlan = planWithSearch(model, { keep: keptTests(readSuite(old)) });
     expect(plan.coverage.items.filter(({ covered }) => !covered)).toEqual([]);
     const text = emit(plan, options);
     expect(text).not.toBe(old);

@@ -2,8 +2,8 @@
 import { expect, it } from "vitest";
 import { chartSut, defineModel, runPlan } from "#coverage/coverage";
 import type { KeptTest } from "#coverage/engine/inputs";
+import { keptTests, readSuite } from "#coverage/suite/suite";
 import { planWithSearch } from "#coverage/check/plan-tests";
-import { readKept } from "#coverage/suite/read-test-file";
 import { differences, edited, fileOf, machineOf, write } from "../chart-source.ts";
 import { failures } from "../failures.ts";
 
@@ -64,5 +64,5 @@ it("a new restart needs a test", async () => {
 
 it.each([idle, debounce])("a regeneration writes the same tests (%#)", (config) => {
   const written = (keep: KeptTest[]): string => fileOf(planWithSearch(defineModel(machineOf(config)), { keep }));
-  expect(written(readKept(written([])))).toBe(written([]));
+  expect(written(keptTests(readSuite(written([]))))).toBe(written([]));
 });

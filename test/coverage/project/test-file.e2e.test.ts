@@ -1,6 +1,6 @@
 /** docs/operations/UPGRADING.md, "Generated tests of earlier releases". */
 import { expect, it } from "vitest";
-import { withChecksum } from "#coverage/project/meaning";
+import { withChecksum } from "#coverage/suite/meaning";
 import { edited } from "../chart-source.ts";
 import { useProject } from "../project.ts";
 

@@ -35,10 +35,8 @@ const meaningOf = (text: string, withSkips: boolean): string => canonical(parseF
 /** Files of 0.9.0 pass these options to `startChartWith`, where they have no effect. */
 const idleOptions = /(?:\b(?:exactDelivery|systemActors): true,\s*)+(?=blockSideEffects:)/;
 
-/** Whether two files differ only in their layout, their comments, and the tests that they skip. */
-export function hasSameTests(old: string, text: string): boolean {
-  return meaningOf(old.replace(idleOptions, ""), false) === meaningOf(text, false);
-}
+/** The result is the same for files that differ only in their layout, their comments, and the tests that they skip. */
+export const testsMeaningOf = (text: string): string => meaningOf(text.replace(idleOptions, ""), false);
 
 function checksumOf(text: string): string {
   const rest = text.replace(checksumLine, "");
