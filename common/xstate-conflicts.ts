@@ -42,7 +42,7 @@ function restored(node: AnyStateNode, history: History): readonly AnyStateNode[]
 }
 
 /** Returns the state whose active descendants a transition exits, or undefined if it exits none. */
-function domainOf(
+export function domainOf(
   { source, target = [], reenter }: AnyTransitionDefinition,
   history: History,
 ): AnyStateNode | undefined {

@@ -21,6 +21,8 @@ export type FindingKind =
   | "unknown-name"
   | "unhandled-event"
   | "overwritten-assignment"
+  | "written-context"
+  | "reset-region"
   | "idle-rule"
   | "never-taken";
 

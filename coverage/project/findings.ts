@@ -78,7 +78,10 @@ export function findingsOf(loaded: UsedModel, faults: readonly Fault[], effort: 
 }
 
 function doubtsOnLoad({ notice, blocked, from }: LoadedModel, { kind, subject }: Fault): string[] {
-  if (/discarded-action|async-function/.test(kind) || (kind === "ignored-config" && subject.key !== undefined))
+  if (
+    /discarded-action|async-function|written-context/.test(kind) ||
+    (kind === "ignored-config" && subject.key !== undefined)
+  )
     return [];
   const file = from.loader?.replace?.find((name) => scriptFile.test(name));
   return [

@@ -2,10 +2,12 @@
 import type { AnyStateMachine } from "xstate";
 import { nodesBelow } from "../../engine/chart.ts";
 import type { Fault } from "../finding.ts";
+import { contextWrites } from "./context-writes.ts";
 import { unknownKeys } from "./keys.ts";
 import { unknownNames } from "./names.ts";
 import { overwrittenAssignments } from "./overwritten.ts";
 import { unhandledEvents } from "./raised-events.ts";
+import { regionResets } from "./region-resets.ts";
 import { wrongSignatures } from "./signatures.ts";
 import { failedStarts } from "./starts.ts";
 import { ignoredValues, malformedActions } from "./values.ts";
@@ -19,6 +21,8 @@ export function mistakesOf(machine: AnyStateMachine): Fault[] {
     ...unknownNames(machine),
     ...unhandledEvents(machine),
     ...overwrittenAssignments(machine),
+    ...contextWrites(machine),
+    ...regionResets(machine),
   ];
   const seen = new Set<string>();
   return all.filter(({ key }) => !seen.has(key) && seen.add(key));

@@ -188,3 +188,45 @@ describe("overwritten assignments", () => {
     ["one that is", { open: { entry: set, on: { put: { target: "open", reenter: true, ...go } } } }, /^confirmed/],
   ])("%s", expectVerdict);
 });
+
+describe("writes to the context", () => {
+  const context = { n: 0, list: [], user: { name: "" }, seen: new Set(), url: new URL("a:b"), page: null };
+  const by = (actions: (args: Args) => unknown, root: object = { context }): Parts => ({ go: { actions }, root });
+  const made = { context: ({ input }: Args) => ({ list: [], router: input?.router }) };
+  const bump = (counter: Args): void => void (counter.n += 1);
+  const draftOf = (base: object, edit: (draft: Args) => unknown): unknown => edit({ ...base });
+  it.each<Row>([
+    ["a field", by(({ context }) => (context.n = 1)), /^confirmed.*context.n in place: use assign/],
+    ["through the argument", by((args) => args.context.n++), /^confirmed.*context.n /],
+    ["under another name", by(({ context: own }) => delete own.n), /^confirmed.*context.n /],
+    ["a computed field", by(({ context, event }) => (context[event.key] = 1)), /^confirmed.*writes context /],
+    ["Object.assign", by(({ context, event }) => Object.assign(context, event)), /^confirmed/],
+    ["a list", by(({ context: { list } }) => list.push(1)), /^confirmed.*context.list /],
+    ["a list that a function makes", by(({ context }) => context.list.push(1), made), /^confirmed/],
+    ["a set", by(({ context }) => context.seen?.add(1)), /^confirmed.*context.seen /],
+    [
+      "through a variable",
+      by(({ context }) => {
+        const { user } = context;
+        user.name = "ann";
+      }),
+      /^confirmed.*context.user.name /,
+    ],
+    ["in a helper", by(({ context }) => bump(context)), /^confirmed.*context.n /],
+    ["in a callback", by(({ context, event }) => event.all.map(() => context.n++)), /^confirmed/],
+    ["in enqueueActions", by(enqueueActions(({ context }: Args) => void context.n++) as Args), /^confirmed/],
+    [
+      "in a named action that is used twice",
+      { go: { actions: "up" }, open: { exit: "up" }, given: { actions: { up: ({ context }: Args) => context.n++ } } },
+      /^confirmed/,
+    ],
+    ["an object that arrives later", by(({ context }) => (context.page.title = "")), /^listed/],
+    ["an instance", by(({ context }) => (context.url.hash = ""))],
+    ["a ref", by(({ context }) => (context.page.current = 1))],
+    ["a method of a service", by(({ context }) => context.router.push("/"), made)],
+    ["a copy", by(({ context }) => [...context.list].sort(bump as Args))],
+    ["a copy for a helper", by(({ context }) => bump({ ...context }))],
+    ["a draft of the same name", by(({ context }) => draftOf(context, (context) => context.n++))],
+    ["the event", by(({ context, event }) => (event.n = context.n))],
+  ])("%s", expectVerdict);
+});
