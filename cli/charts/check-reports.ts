@@ -12,6 +12,7 @@ import { shellWord } from "#coverage/project/test-file";
 import { type Terminal, toJson } from "../terminal/output.ts";
 import { withoutSecrets } from "#coverage/engine/secrets";
 import { sizeGap } from "#coverage/engine/size";
+import { typeNotices } from "#coverage/project/types/machine-types";
 
 export interface CheckFlags {
   readonly strict?: true;
@@ -43,6 +44,7 @@ export async function reportChecks(names: readonly string[], flags: CheckFlags, 
     try {
       const result = checkMachine(target, { effort: flags.effort, progress: progressOf(target) });
       machines.push(result);
+      notes.push(...typeNotices(target.model.machine).filter((note) => !notes.includes(note)));
       if (result.failure !== undefined)
         (mayStartAsChild(target, result) ? notes : errors).push(`${result.file}: ${result.failure}`);
       // The whole file may yield the machine under another export, or not at all.

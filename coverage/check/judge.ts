@@ -63,7 +63,6 @@ export class Judge {
   readonly #file: SourceFile;
   readonly #isInferred: boolean;
   readonly #payloads: Payloads;
-  readonly #events: readonly string[];
   readonly #outside = new Map<unknown, boolean>();
   #outsideTest: ((run: unknown) => boolean) | undefined;
 
@@ -71,7 +70,6 @@ export class Judge {
     this.#graph = graph;
     this.#file = file;
     this.#isInferred = isInferred;
-    this.#events = declaredEvents(file);
     this.#payloads = new Payloads(graph, file, isInferred);
   }
 
@@ -211,7 +209,7 @@ export class Judge {
     const { chart, model } = this.#graph;
     return moves
       .filter(({ event }) => this.#isInferred || model.events?.[event?.type ?? ""] === undefined)
-      .filter((move) => isInvented(move, chart, this.#events))
+      .filter((move) => isInvented(move, chart, declaredEvents(this.#file)))
       .map(({ event }) => `the event type "${event?.type}" is made up for a wildcard`);
   }
 

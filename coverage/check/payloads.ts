@@ -1,6 +1,6 @@
 /** Finds out which fields of made-up payloads a sequence reads, and whether their values are well-formed. */
 import { copyPlain } from "../engine/in-place.ts";
-import { type Declared, declaredAt, declaredTypes } from "../infer/declared-types.ts";
+import { type Declared, declaredAt } from "../infer/declared.ts";
 import { spy } from "../engine/recording-proxy.ts";
 import { valueAt } from "../infer/samples.ts";
 import type { SourceFile } from "../infer/source-file.ts";
@@ -82,12 +82,12 @@ export function takeWatched(
 
 export class Payloads {
   readonly #graph: Pick<Graph, "stepper" | "model">;
-  readonly #types: ReadonlyMap<string, Declared>;
+  readonly #file: SourceFile;
   readonly #isInferred: boolean;
 
   constructor(graph: Pick<Graph, "stepper" | "model">, file: SourceFile, isInferred: boolean) {
     this.#graph = graph;
-    this.#types = declaredTypes(file);
+    this.#file = file;
     this.#isInferred = isInferred;
   }
 
@@ -105,7 +105,7 @@ export class Payloads {
         const form =
           isOfInstance && !path.endsWith(".message")
             ? "odd"
-            : formOf(value, path, this.#types.get(key), valueAt(usual, path));
+            : formOf(value, path, this.#file.types?.().get(key), valueAt(usual, path));
         const isOfLastStep = move === moves.at(-1);
         reads.push({
           name: `${path} of ${owner}`,

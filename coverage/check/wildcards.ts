@@ -1,6 +1,5 @@
 /** Deals with the event types that the search invents for wildcards, such as `item.anything` for `item.*`. */
 import { type Chart, originalOf } from "../engine/chart.ts";
-import { declaredTypes } from "../infer/declared-types.ts";
 import { actionsAround, computingFunctions, partsOfGuard } from "../engine/functions.ts";
 import type { Found } from "../infer/infer-model.ts";
 import type { SourceFile } from "../infer/source-file.ts";
@@ -11,7 +10,7 @@ import { Inputs, sendable } from "../engine/inputs.ts";
 import { defaultCase, formatStep } from "../engine/step.ts";
 
 export const declaredEvents = (file: SourceFile): string[] =>
-  [...declaredTypes(file).keys()].filter((type) => sendable(type) === type);
+  [...(file.types?.().keys() ?? [])].filter((type) => sendable(type) === type);
 
 /** Sends the declared types that match a wildcard in place of the invented one, with its payloads. */
 export function withDeclaredEvents(found: Found, chart: Chart, declared: readonly string[]): Found {

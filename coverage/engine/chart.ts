@@ -188,7 +188,7 @@ function withDefault(given: object, missing: unknown): object {
   });
 }
 
-function actorNames(nodes: readonly AnyStateNode[]): Map<string, string> {
+export function actorNames(nodes: readonly AnyStateNode[]): Map<string, string> {
   const all = nodes.flatMap((node) => node.invoke.map(({ id, src }) => ({ node, id, src: src as string })));
   const nameOf = ({ node, id, src }: (typeof all)[number]): string =>
     !src.startsWith("xstate.invoke.") ? src : /^\d+\./.test(id) ? (node.path.at(-1) ?? "actor") : id;

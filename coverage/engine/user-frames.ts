@@ -9,6 +9,8 @@ const ownFolders = ["cli", "common", "coverage", "visualizer"].map((name) => joi
 
 export interface Frame {
   readonly path: string;
+  readonly line: number;
+  readonly column: number;
   /** Whether the frame is in one of Quorate's modules. */
   readonly isOwn: boolean;
   /** Whether the frame is that of an instrumented copy of a function, which has no file. */
@@ -23,11 +25,18 @@ export function framesIn(stack: string): Frame[] {
     .split("\n")
     .slice(1)
     .map((frame) => {
-      const [, name = "", line] = /^\s*at (?:async )?(?:.*? \()?(.*):(\d+):\d+\)?$/.exec(frame) ?? [];
+      const [, name = "", line, column] = /^\s*at (?:async )?(?:.*? \()?(.*):(\d+):(\d+)\)?$/.exec(frame) ?? [];
       const path = name.startsWith("file:") ? fileURLToPath(name) : name;
       const isOwn = ownFolders.some((folder) => path.startsWith(folder));
       const isCopy = frame.includes("eval at ");
       const isUsers = isAbsolute(path) && !path.includes("node_modules") && !isOwn && !isCopy;
-      return { path, isOwn, isCopy, place: isUsers ? `${relative(".", path)}:${line}` : undefined };
+      return {
+        path,
+        line: Number(line),
+        column: Number(column),
+        isOwn,
+        isCopy,
+        place: isUsers ? `${relative(".", path)}:${line}` : undefined,
+      };
     });
 }

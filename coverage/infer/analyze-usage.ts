@@ -29,7 +29,9 @@ import {
   type Uses,
 } from "../engine/recording-proxy.ts";
 import type { FieldWrite } from "./relevant-context.ts";
-import { declaredAt, declaredTypes, mayHaveMore, numericNames, type Declared } from "./declared-types.ts";
+import { isSpelled } from "./conform.ts";
+import { declaredAt, mayHaveMore, type Declared, type DeclaredTypes } from "./declared.ts";
+import { numericNames } from "./numeric-names.ts";
 import { Defaults } from "./defaults.ts";
 import { Template, valueAt } from "./samples.ts";
 import { nodesAround, type SourceFile } from "./source-file.ts";
@@ -72,13 +74,17 @@ function mergeUse(known: Use, { calls, hints }: Use): void {
   for (const hint of hints) known.hints.add(hint);
 }
 
-/** Limits the fields that a payload gets from its declared type alone, because each of them is written into the tests. */
+/** Limits the fields that the search varies although the machine does not read them. The others get fixed values. */
 const maxDeclared = { fields: 8, depth: 3 };
 
 /** Adds the required fields of a declared type. Of a large type, or one with only optional fields, two fields are enough. */
-function addDeclared(uses: Uses, path: string, type: Declared | undefined, depth: number): void {
+export function addDeclared(uses: Uses, path: string, type: Declared | undefined, depth: number): void {
   if (type?.entry !== undefined) return addEntries(uses, path, type, depth);
-  const fields = [...(type?.fields ?? [])].filter(([name, field]) => !name.includes(".") && field.type() !== undefined);
+  if (isSpelled(type)) return;
+  // The objects inside an instance belong to its class.
+  const isAdded = (inner?: Declared): boolean =>
+    inner !== undefined && (type?.className === undefined || !inner.fields);
+  const fields = [...(type?.fields ?? [])].filter(([name, field]) => !name.includes(".") && isAdded(field.type()));
   const required = fields.filter(([, { isOptional }]) => !isOptional);
   const isWhole = depth < maxDeclared.depth && required.length > 0 && required.length <= maxDeclared.fields;
   const hasFields = [...uses.keys()].some((known) => known.startsWith(path === "" ? "" : `${path}.`));
@@ -109,7 +115,7 @@ export class UsageAnalysis {
   readonly #uses = new Map<string, Uses>();
   readonly #templates = new Map<string, { readonly size: number; readonly template: Template }>();
   readonly #extended = new Map<string, number>();
-  readonly #declared: ReadonlyMap<string, Declared>;
+  readonly #declared: DeclaredTypes;
   readonly #numeric: ReadonlySet<string>;
   readonly defaults = new Defaults();
   readonly #attempts = new Map<string, number>();
@@ -130,7 +136,7 @@ export class UsageAnalysis {
 
   constructor(chart: Chart, stepper: Stepper, file: SourceFile, invariants: readonly unknown[] = []) {
     this.#numeric = numericNames(nodesAround(file));
-    this.#declared = declaredTypes(file);
+    this.#declared = file.types?.() ?? new Map();
     this.#chart = chart;
     this.#stepper = stepper;
     const root = chart.machine.root as AnyStateNode;
@@ -309,6 +315,7 @@ export class UsageAnalysis {
       key: type,
       defaults: this.defaults,
       likeAt,
+      type: this.#declared.get(type),
       declaredAt: typeAt,
       numeric: this.#numeric,
     });

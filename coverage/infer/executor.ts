@@ -324,6 +324,8 @@ export class Executor {
   #step(world: World | null, { move, one, stubs }: Action, watch: (payload: unknown) => unknown): Step | null {
     const wrap = (payload: unknown): unknown => watch(giveClasses(payload, originalOf(this.chart)));
     const stepper = this.#stepper;
+    const isEvent = world !== null && move.kind === "send";
+    if (!isEvent && one.samples.size > 0 && this.cases.payload(one, {}) === null) return null;
     return stepper.decided(stubs, () => {
       if (world === null) return move === startMove ? stepper.start(wrap(this.cases.payload(one, {}))) : null;
       if (move.kind === "advance") {

@@ -68,11 +68,11 @@ export class Cases {
     return { ...action, one: { ...action.one, template: this.#usage.templateOf(action.move.key) } };
   }
 
-  /** Builds a payload. Returns undefined if it has no fields, and null if the context lacks a value that the payload copies. */
+  /** As `Template.build`. The result is also null if the context lacks a value that the payload copies. */
   payload({ template, samples }: Case, context: unknown): unknown {
     for (const sample of samples.values())
       if ("from" in sample && valueAt(context, sample.from) === undefined) return null;
-    return template.isEmpty ? undefined : template.build(samples, context);
+    return template.build(samples, context);
   }
 
   outcomeOf({ kind }: SearchMove, one: Case): Outcome {

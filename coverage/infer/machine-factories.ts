@@ -2,13 +2,15 @@
 import { createActor } from "quorate-xstate";
 import type { AnyStateMachine } from "xstate";
 import { observeNewMachines } from "#common/xstate-internals";
-import { probe, recordingProxy, type Uses } from "../engine/recording-proxy.ts";
+import { probe, recordingProxy, useAt, type Uses } from "../engine/recording-proxy.ts";
 import { Executor } from "./executor.ts";
 import { findModelIn, type FindOptions } from "./infer-model.ts";
 import { Template, valueAt, type Samples } from "./samples.ts";
 import { isMachine } from "../engine/model.ts";
 import { prototypesOf } from "../engine/xstate-copies.ts";
-import { framesIn } from "../engine/user-frames.ts";
+import { type Frame, framesIn } from "../engine/user-frames.ts";
+import { addDeclared } from "./analyze-usage.ts";
+import { type Declared, declaredAt } from "./declared.ts";
 
 /** The loader runs an import inside its importer, so the frames below the loader are those of other files. */
 const importers = /\n[^\n]*[\\/]project[\\/]loader[\\/]modules\.[jt]s:.*/s;
@@ -27,14 +29,24 @@ interface Creation {
 
 const origins = new WeakMap<object, Pick<Creation, "first" | "load">>();
 
-/** Says where a machine was declared. The result is undefined if no load has observed that. */
-export function placeOfCreation({ config }: AnyStateMachine): Creation | undefined {
-  const origin = origins.get(config);
-  if (origin === undefined) return undefined;
-  const frames = framesIn(creationStacks.get(origin.first)?.replace(/\n[^\n]*node:internal.*/s, "") ?? "").filter(
+/** Lists the frames outside of Quorate and XState that have led to the creation of a machine. */
+function framesOfCreation({ config }: AnyStateMachine): Frame[] {
+  const { first } = origins.get(config) ?? {};
+  return framesIn((first && creationStacks.get(first)?.replace(/\n[^\n]*node:internal.*/s, "")) ?? "").filter(
     ({ path, isOwn }) =>
       !isOwn && path !== "" && !/node_modules.(quorate-)?xstate[\\/]|[\\/]dist.(StateMachine-|xstate\.)/.test(path),
   );
+}
+
+/** Finds the call in the project's files that has made a machine. */
+export const callOfCreation = (machine: AnyStateMachine): Frame | undefined =>
+  framesOfCreation(machine).find(({ place }) => place !== undefined);
+
+/** Says where a machine was declared. The result is undefined if no load has observed that. */
+export function placeOfCreation(machine: AnyStateMachine): Creation | undefined {
+  const origin = origins.get(machine.config);
+  if (origin === undefined) return undefined;
+  const frames = framesOfCreation(machine);
   const isOfPackage = frames.length > 0 && frames.every(({ path }) => path.includes("node_modules"));
   return { ...origin, file: frames[0]?.place ?? frames[0]?.path ?? "", isOfPackage };
 }
@@ -75,10 +87,16 @@ export async function machineIn(run: () => unknown, id: string): Promise<AnyStat
 const trials = { count: 30, steps: 400 };
 
 /**
- * Infers the arguments of a factory from the fields that it reads.
+ * Infers the arguments of a factory from their types, and from the fields that it reads.
+ * @param parameters has the type of each argument, as its field `arg0`, `arg1` and so on
  * @param willRun whether the machine may run. That reveals the fields that its guards read, and the values that reach most transitions.
  */
-export function guessArguments(run: (...args: unknown[]) => unknown, count: number, willRun = false): unknown[] {
+export function guessArguments(
+  run: (...args: unknown[]) => unknown,
+  count: number,
+  willRun = false,
+  parameters?: Declared,
+): unknown[] {
   const uses: Uses = new Map();
   const names = Array.from({ length: Math.max(count, 1) }, (_, at) => `arg${at}`);
   // If the factory throws, the reads before the exception are already recorded.
@@ -88,13 +106,21 @@ export function guessArguments(run: (...args: unknown[]) => unknown, count: numb
     if (isMachine(made))
       void (willRun ? new Executor(made, "") : createActor(made, { input: recordingProxy(new Map()) }));
   });
-  const template = new Template(uses);
+  // The factory's `length` counts the parameters without a default.
+  const fields = [...(parameters?.fields ?? [])].slice(0, names.length);
+  const type: Declared | undefined = parameters && {
+    kind: "object",
+    fields: new Map(fields.map(([name, field], at) => [name, { ...field, isOptional: at >= count }])),
+  };
+  for (const [name, field] of fields.slice(0, count)) if (field.type() !== undefined) useAt(uses, name);
+  for (const path of new Set(uses.keys())) addDeclared(uses, path, declaredAt(type, path), 1);
+  const template = new Template(uses, { type, declaredAt: (path) => declaredAt(type, path) });
   const argsOf = (samples: Samples): unknown[] => {
     const args = names.map((name) => valueAt(template.build(samples, {}), name));
     return args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
   };
   const missedBy = (samples: Samples): number => {
-    const made = probe(() => run(...argsOf(samples)));
+    const made = template.build(samples, {}) === null ? undefined : probe(() => run(...argsOf(samples)));
     let missed = Infinity;
     const options: FindOptions = { steps: trials.steps, onProgress: ({ taken, total }) => (missed = total - taken) };
     if (isMachine(made)) findModelIn({ text: "" }, made, options);

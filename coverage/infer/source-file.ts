@@ -1,11 +1,14 @@
 /** The source files of a machine, as far as the search reads them. */
 import { nodesIn, parseFile, type Syntax } from "../engine/syntax.ts";
+import type { DeclaredTypes } from "./declared.ts";
 
 /** A source file of JavaScript or TypeScript. */
 export interface SourceFile {
   readonly text: string;
   /** Returns the file that an import of this file names, if it can be found. The same file must give the same object. */
   readonly open?: (specifier: string) => SourceFile | undefined;
+  /** Returns the types of the machine that is searched. The first call may start the compiler. */
+  readonly types?: () => DeclaredTypes;
 }
 
 const parsed = new WeakMap<SourceFile, readonly Syntax[]>();

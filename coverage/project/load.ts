@@ -24,6 +24,9 @@ import { watchEnvironment } from "../engine/environment.ts";
 import { noteNames, withoutSecretData } from "../engine/secrets.ts";
 import { namesInSource } from "./public-names.ts";
 import { unsetVariables } from "./unset-variables.ts";
+import type { Declared } from "../infer/declared.ts";
+import { parametersOf } from "./types/machine-types.ts";
+import { noteLoaded } from "./types/programs.ts";
 
 export interface LoadedModel {
   readonly model: Model;
@@ -186,6 +189,7 @@ async function loadFile(
   const { machines, result, needsBrowser, replaced, isCompiled } = await load(
     new RegExp(`\\b(${browserNames})\\??[.[]`).test(text) || globalSelf.test(text) || browserFiles.has(path),
   );
+  noteLoaded(options.files, options.conditions);
   checkModelsLoaded(result as Exports, wanted, file, replaced);
   const own = madeIn(path, machines);
   // A file that declares a machine but has made none yet has a factory, so the machines of its imports are not meant.
@@ -379,7 +383,8 @@ async function pickMade(
     const isClass = /^class\b/.test(String(value));
     const make = (...args: unknown[]): unknown =>
       isClass ? Reflect.construct(value, args) : (value as (...all: unknown[]) => unknown)(...args);
-    const first = await callFor(make, value.length, `${isClass ? "new " : ""}${called}`, options);
+    const typed = parametersOf(options.path, name);
+    const first = await callFor(make, value.length, `${isClass ? "new " : ""}${called}`, options, typed);
     if (first?.machine !== undefined) return { ...useFactory(first.machine, name, first, file), factory: value };
     // An object may make its machine only when it is asked to.
     const { result: object, code = "" } = first ?? {};
@@ -393,6 +398,7 @@ async function pickMade(
         run.length,
         `(${code}).${method}`,
         options,
+        parametersOf(options.path, name, method),
       );
       if (second?.machine !== undefined) return { ...useFactory(second.machine, name, second, file), factory: value };
     }
@@ -427,9 +433,10 @@ async function callFor(
   count: number,
   name: string,
   { path, willRun }: FactoryOptions,
+  parameters: Declared | undefined,
 ): Promise<Called | undefined> {
   try {
-    const args = guessArguments(make, count, willRun);
+    const args = guessArguments(make, count, willRun, parameters);
     let needsSeed = false;
     const call = (): Promise<unknown[]> =>
       seeded(

@@ -1,4 +1,4 @@
-/** Opens the source files around a machine for the search, including those that only declare types and are never loaded. */
+/** Opens the source files around a machine for the search. */
 import { readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import type { SourceFile } from "../infer/source-file.ts";

@@ -8,7 +8,8 @@ import { withHandlers } from "#coverage/suite/handler-list";
 import { withUntested } from "#coverage/suite/untested";
 import { defineModel } from "#coverage/coverage";
 import { emit } from "#coverage/suite/emit";
-import { findModel } from "#coverage/infer/infer-model";
+import type { DeclaredTypes } from "#coverage/infer/declared";
+import { findModelIn } from "#coverage/infer/infer-model";
 import type { SearchedPlan } from "#coverage/plan/plan";
 import { planWithSearch } from "#coverage/check/plan-tests";
 import { steadyPlan } from "#coverage/run/steady";
@@ -28,9 +29,8 @@ export function edited(text: string, ...edits: (readonly [string, string])[]): s
   }, text);
 }
 
-/** @param source the text from which the search reads the declared types */
-export function planOf(machine: xstate.AnyStateMachine, source = ""): SearchedPlan {
-  const { model, routes } = findModel(machine, { effort: 0.1, source });
+export function planOf(machine: xstate.AnyStateMachine, types: DeclaredTypes = new Map()): SearchedPlan {
+  const { model, routes } = findModelIn({ text: "", types: () => types }, machine, { effort: 0.1 });
   return steadyPlan(planWithSearch(model, { routes, maxSteps: 10 })).plan;
 }
 

@@ -14,6 +14,7 @@ import { mutateFile, planOfFile } from "#coverage/project/file-figures";
 import { sized } from "#test/support/short-run";
 import { compared, differences, edited, listedFileOf, machineOf, planOf, write } from "./chart-source.ts";
 import { readSuite } from "#coverage/suite/suite";
+import { typesFor } from "./declared.ts";
 
 const shop = `((mayPay, hasCredit = ({ event }) => !event.isBlocked) => ({ initial: "cart", context: { discount: 0 }, states: {
   cart: { on: { order: "address" } },
@@ -115,10 +116,8 @@ it("a more exact type is no edit, although the search finds more", async () => {
   const machine = machineOf(
     '{ context: { theme: "light" }, on: { patch: { actions: assign(({ event }) => ({ ...event.values })) } } }',
   );
-  const typed = (values: string): SearchedPlan =>
-    planOf(machine, `createMachine({ types: {} as { events: { type: "patch"; values: ${values} } } })`);
-  const file = listedFileOf(typed("{}"));
-  const today = typed("{ theme: string }");
+  const file = listedFileOf(planOf(machine, typesFor({ patch: { values: {} } })));
+  const today = planOf(machine, typesFor({ patch: { values: { theme: "text" } } }));
   expect(await compared(file, today)).toMatchObject({ differences: [], gaps: [expect.stringContaining("theme")] });
   expect(ratioOf(await reportOf(file, today), "effects")).toBe(1);
 });

@@ -8,6 +8,7 @@ import { report } from "#coverage/report/report";
 import { toHtml } from "#coverage/report/html-report";
 import { toText } from "#coverage/report/text-report";
 import { compared, edited, listedFileOf, machineOf, planOf } from "./chart-source.ts";
+import { typesFor } from "./declared.ts";
 
 it.each([2, 4])("the answers to %i requests in a row are each matched by sender and id", (count) => {
   const isAnswer = 'context.asked !== null && event.from === "server" && event.id === context.asked.id';
@@ -29,11 +30,11 @@ it.each([2, 4])("the answers to %i requests in a row are each matched by sender 
 });
 
 it.each(["||", "??"])("an input that now replaces a constant through %s needs a test", async (operator) => {
-  const source = `setup({ types: { input: {} as { title: string; size?: "small" | "large" } } })`;
+  const types = typesFor({ "xstate.init": { title: "text", "size?": ["small", "large"] } });
   const config = `{ context: ({ input }) => ({ title: input.title, size: "small" }), initial: "a", states: { a: {} } }`;
-  const text = listedFileOf(planOf(machineOf(config), source));
+  const text = listedFileOf(planOf(machineOf(config), types));
   const changed = machineOf(edited(config, ['"small"', `input.size ${operator} "small"`]));
-  expect((await compared(text, planOf(changed, source))).differences).toMatchObject([{ kind: "new" }]);
+  expect((await compared(text, planOf(changed, types))).differences).toMatchObject([{ kind: "new" }]);
 });
 
 it.each([

@@ -1,8 +1,8 @@
 /** Finds the file that an import means. It runs in the compiler's thread. */
-import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
-import { dirname, isAbsolute, join, resolve } from "node:path";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { isAbsolute, join } from "node:path";
 import { type BuildContext, context, type PluginBuild } from "esbuild";
-import { foldersAbove } from "../folders.ts";
+import { foldersAbove, tsconfigsAround } from "../folders.ts";
 import { type Alias, guessedPaths, viteAliases, withAlias } from "./aliases.ts";
 
 /** The last endings are those of React Native, for a module that has one file for each platform. */
@@ -24,7 +24,7 @@ export class Resolver {
   async find(name: string, folder: string): Promise<string | null> {
     const found = await this.#resolve(name, folder);
     if (found !== null || name.startsWith(".") || folder.includes("node_modules")) return found;
-    for (const tsconfig of otherTsconfigs(folder)) {
+    for (const tsconfig of tsconfigsAround(folder)) {
       const path = await this.#resolve(name, folder, tsconfig);
       if (path !== null) return path;
     }
@@ -78,22 +78,6 @@ export class Resolver {
   async close(): Promise<void> {
     for (const one of this.#contexts) await one.dispose();
   }
-}
-
-/** Lists the configurations that may declare `paths`: those in the folders above a file, and those that they reference. */
-function otherTsconfigs(folder: string): Set<string> {
-  const near = foldersAbove(folder).flatMap((at) =>
-    readdirSync(at)
-      .filter((name) => /^[jt]sconfig.*\.json$/.test(name))
-      .sort()
-      .map((name) => join(at, name)),
-  );
-  const referenced = near.flatMap((file) =>
-    [...readFileSync(file, "utf8").matchAll(/"path"\s*:\s*"([^"]+\.json)"/g)].map(([, path = ""]) =>
-      resolve(dirname(file), path),
-    ),
-  );
-  return new Set([...near, ...referenced].filter((file) => existsSync(file)));
 }
 
 /** Lists where the source of a workspace's package may be, for a package that has not been built. */

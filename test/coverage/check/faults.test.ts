@@ -8,18 +8,21 @@ import { withRuleLiterals } from "#coverage/check/rule-literals";
 import { findModelIn } from "#coverage/infer/infer-model";
 import { defineModel } from "#coverage/engine/define-model";
 import { type AnyModel } from "#coverage/engine/model";
+import type { DeclaredTypes } from "#coverage/infer/declared";
+import { typesFor } from "../declared.ts";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the charts of these tests are untyped
 type Args = any;
 
 /** A model with `events` is the owner's, and any other is inferred. */
-function search(config: object, options: Partial<AnyModel> = {}, text = "") {
+function search(config: object, options: Partial<AnyModel> = {}, types: DeclaredTypes = new Map()) {
   const machine = createMachine(config);
+  const file = { text: "", types: () => types };
   const found = options.events
     ? undefined
-    : findModelIn({ text }, machine, { effort: 0.05 }, options.invariants, { ...options, isForFaults: true });
+    : findModelIn(file, machine, { effort: 0.05 }, options.invariants, { ...options, isForFaults: true });
   const model = found ? withRuleLiterals(found.model) : defineModel(machine, options as never);
-  const result = findFaults(model, { routes: found?.routes, file: { text }, plainSteps: 300 });
+  const result = findFaults(model, { routes: found?.routes, file, plainSteps: 300 });
   const verdicts = result.faults.map(({ kind, doubts }) => `${doubts.length === 0 ? "confirmed" : "possible"} ${kind}`);
   return { ...result, verdicts, labels: result.faults[0]?.test?.steps.map(({ label }) => label) };
 }
@@ -207,7 +210,7 @@ it("confirms a crash on a payload only if a type or the model admits the payload
   const config = chart({ a: { on: { go: { actions: assign({ n: ({ event }: Args) => event.user.name }) } } } });
   expect(search(config, { events: {} }).verdicts).toEqual(["possible crash"]);
   expect(search(config, { events: { go: { guest: {} } } }).verdicts).toEqual(["confirmed crash"]);
-  const types = 'setup({ types: { events: {} as { type: "go"; user?: { name: string } } } })';
+  const types = typesFor({ go: { "user?": { name: "text" } } });
   expect(search(config, { events: {} }, types).verdicts).toEqual(["confirmed crash"]);
 });
 
