@@ -1,16 +1,31 @@
 /**
  * docs/reference/GENERATED_TESTS.md: guessed payloads let the tests notice an edit, and the report names what it sees.
  */
-import { expect, it } from "vitest";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
 import { findFaults } from "#coverage/check/faults";
 import { defineModel } from "#coverage/coverage";
-import { findModel } from "#coverage/infer/infer-model";
+import { type DeclaredTypes, declaredAt } from "#coverage/infer/declared";
+import { findModelIn } from "#coverage/infer/infer-model";
+import { parametersOf } from "#coverage/project/types/machine-types";
 import { report } from "#coverage/report/report";
 import { edited, fileOf, machineOf, planOf } from "./chart-source.ts";
 import { failures } from "./failures.ts";
 
-function expectNoticed(config: string, edit: [string, string], source?: string): string {
-  const text = fileOf(planOf(machineOf(config), source));
+/** Asks the compiler for the type of one event, or of the input. */
+function typesOf(key: string, type: string): DeclaredTypes {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-noticed-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "types.ts");
+  const aliases = "type Row = { size: number }; type Tree = { [name: string]: Tree };";
+  writeFileSync(file, `${aliases} export function take(payload: ${type}) {}`);
+  return new Map([[key, declaredAt(parametersOf(file, "take"), "arg0")!]]);
+}
+
+function expectNoticed(config: string, edit: [string, string], types?: DeclaredTypes): string {
+  const text = fileOf(planOf(machineOf(config), types));
   expect(failures(text, machineOf(config))).toEqual([]);
   expect(failures(text, machineOf(edited(config, edit)))).not.toEqual([]);
   return text;
@@ -26,11 +41,9 @@ it.each([
   ['{ [Key in "a" | "b"]: Record<string, number> }', /a: \{ first: \d+/],
   ["Tree", /first: \{ first: /],
 ])("a payload of the type %s has entries", (type, entries) => {
-  const source = `type Row = { size: number }; type Tree = { [name: string]: Tree };
-    const types = {} as { events: { type: "set"; more: ${type} } };`;
   const config = `{ context: { all: {} },
     on: { set: { actions: assign({ all: ({ context, event }) => ({ ...context.all, ...event.more }) }) } } }`;
-  expect(expectNoticed(config, [", ...event.more", ""], source)).toMatch(entries);
+  expect(expectNoticed(config, [", ...event.more", ""], typesOf("set", `{ more: ${type} }`))).toMatch(entries);
 });
 
 it.each(["input", "({ ...input, n: 0 })"])(
@@ -38,7 +51,7 @@ it.each(["input", "({ ...input, n: 0 })"])(
   (code) => {
     const config = `{ context: ({ input }) => ${code},
     on: { count: { actions: assign({ n: ({ context }) => context.rows.length + (context.bonus ?? 0) }) } } }`;
-    const plan = planOf(machineOf(config), "const types = {} as { input: { rows: string[]; bonus?: number } };");
+    const plan = planOf(machineOf(config), typesOf("xstate.init", "{ rows: string[]; bonus?: number }"));
     expect(plan.graph.starts[0]?.input).toEqual({ rows: [expect.any(String)] });
   },
 );
@@ -69,11 +82,12 @@ it.each([
 });
 
 it("a crash on a made-up key of a table is not confirmed", () => {
-  const text = 'const types = {} as { events: { type: "set"; flags: Record<string, boolean> } };';
+  const types = typesOf("set", "{ flags: Record<string, boolean> }");
+  const file = { text: "", types: () => types };
   const machine = machineOf(`{ context: { known: { dark: { name: "Dark" } } }, on: { set: { actions:
     assign(({ context, event }) => ({ names: Object.keys(event.flags).map((key) => context.known[key].name) })) } } }`);
-  const { model } = findModel(machine, { effort: 0.1, source: text });
-  const { faults } = findFaults(model, { routes: [{ start: "", labels: [] }], file: { text } });
+  const { model } = findModelIn(file, machine, { effort: 0.1 });
+  const { faults } = findFaults(model, { routes: [{ start: "", labels: [] }], file });
   expect(faults).toMatchObject([{ kind: "crash", doubts: [expect.stringContaining("made up")] }]);
 });
 

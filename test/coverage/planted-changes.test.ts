@@ -1,11 +1,18 @@
 /** docs/reference/GENERATED_TESTS.md: after a change the tests fail, or the report has said what they leave out. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { type Declared, type Field, fieldOf } from "#coverage/infer/declared";
 import { differences, edited, fileOf, listedFileOf, machineOf, planOf, write } from "./chart-source.ts";
 import { failures } from "./failures.ts";
 
 const kinds = ["fine", "stalled", "dropped", "expired"];
-const source = `const types = {} as { events: { type: "report"; kind: ${kinds.map((one) => `"${one}"`).join(" | ")} } };`;
+const objectOf = (fields: Record<string, Field>): Declared => ({
+  kind: "object",
+  fields: new Map(Object.entries(fields)),
+});
+const types = new Map([
+  ["report", objectOf({ kind: fieldOf(() => kinds.map((one) => ({ kind: "text", values: [one] }))) })],
+]);
 const tests = (names: readonly string[]): string[] => names.map((name) => `kind === "${name}"`);
 /** The ways to write a helper that accepts some kinds. */
 const forms: readonly ((names: readonly string[]) => string)[] = [
@@ -44,7 +51,7 @@ it("a kind that a guard's helper loses fails a test, unless the report lists its
           s${depth}: { on: { report: { guard: ({ context, event }) => ${call}, target: "alarm" } } } } };
       })()`;
       const lost = names[at % names.length];
-      const plan = planOf(machineOf(configWith(names)), source);
+      const plan = planOf(machineOf(configWith(names)), types);
       const item = plan.coverage.items.find(({ id }) => id.endsWith(`[kind === "${lost}"] = true`));
       const failed = failures(fileOf(plan), machineOf(configWith(names.filter((name) => name !== lost))));
       expect({ covered: item?.covered, isNoticed: failed.length > 0 }).toEqual({
@@ -163,7 +170,12 @@ it.each(["input", "({ ...input })"])(
     a: { on: { pay: { actions: assign({ receipt: "r" }) }, ship: { guard: ({ context }) => context.receipt && context.rush, target: "b" } } } } }`;
     const { graph, coverage } = planOf(
       machineOf(config),
-      "const types = {} as { input: { id: string; rush?: boolean } };",
+      new Map([
+        [
+          "xstate.init",
+          objectOf({ id: fieldOf(() => [{ kind: "text" }]), rush: fieldOf(() => [{ kind: "flag" }], true) }),
+        ],
+      ]),
     );
     expect(graph.starts.flatMap(({ input }) => Object.keys(input as object))).not.toContain("receipt");
     expect(coverage.criteria.find(({ criterion }) => criterion === "transitions")?.ratio).toBe(1);
