@@ -93,7 +93,7 @@ export class MoveChecker {
     const move = `${ensemble} moves from ${old.join()} to ${next.join()}`;
     let proposal = this.#proposals.get(id);
     if (proposal === undefined) {
-      proposal = { keys: this.#options.keysOf(ensemble), isJoint: false };
+      proposal = { keys: this.#keysToCopy(ensemble, old), isJoint: false };
       this.#proposals.set(id, proposal);
       this.#checkStart(move, added, [old, next]);
       for (const node of added) this.#checkRoom(move, ensemble, node, old);
@@ -174,8 +174,18 @@ export class MoveChecker {
       this.#violate(`room: ${move} with ${bytes} bytes, and ${node} has room for ${roomBytes}`);
   }
 
+  #keysAt(node: NodeName, ensemble: EnsembleName): ReadonlySet<string> {
+    return new Set(this.#options.cluster.ledger.heldBy(node, ensemble).map(([key]) => key));
+  }
+
+  /** `keysOf` learns what a restore or a recovery has lost only when that ends. Until then, the old members' disks say. */
+  #keysToCopy(ensemble: EnsembleName, old: readonly NodeName[]): readonly string[] {
+    const disks = this.#options.stage.isLosing ? old.map((node) => this.#keysAt(node, ensemble)) : [];
+    return this.#options.keysOf(ensemble).filter((key) => disks.every((held) => held.has(key)));
+  }
+
   #checkCopy(move: string, ensemble: EnsembleName, node: NodeName, keysBefore: readonly string[]): void {
-    const held = new Set(this.#options.cluster.ledger.heldBy(node, ensemble).map(([key]) => key));
+    const held = this.#keysAt(node, ensemble);
     const lacking = this.#options.keysOf(ensemble).filter((key) => keysBefore.includes(key) && !held.has(key));
     if (lacking.length > 0) this.#violate(`M1: ${move}, although ${node} lacks ${lacking.length} keys`);
   }
