@@ -19,14 +19,14 @@ function withRest(known: object): object {
 }
 
 function storage(prefix: string): object {
-  const setItem = (key: string, value?: string): void =>
-    void (stored.items = { ...stored.items, [prefix + key]: value });
+  const used = (key: string): string => (stored.keys.add(prefix + key), prefix + key);
+  const setItem = (key: string, value?: string): void => void (stored.items = { ...stored.items, [used(key)]: value });
   const keys = (): string[] =>
     Object.keys(stored.items).filter((key) => key.startsWith(prefix) && stored.items[key] !== undefined);
   const others = (): object =>
     Object.fromEntries(Object.entries(stored.items).filter(([key]) => !key.startsWith(prefix)));
   return {
-    getItem: ownCode((key: string) => stored.items[prefix + key] ?? null),
+    getItem: ownCode((key: string) => stored.items[used(key)] ?? null),
     setItem: ownCode(setItem),
     key: ownCode((at: number) => keys()[at]?.slice(prefix.length) ?? null),
     get length() {

@@ -12,6 +12,7 @@ import {
   snapshotGuard,
 } from "#common/xstate-internals";
 import { checkMajorVersion } from "#common/xstate-versions";
+import type { PlainAction } from "./dry-run.ts";
 import { Checkpoint } from "./in-place.ts";
 import { attempt, join } from "./recording-proxy.ts";
 import { isActorRef } from "./values.ts";
@@ -69,6 +70,10 @@ export interface Chart {
   decisions: Decisions;
   /** Called after each evaluation of a guard. `value` is undefined if the guard threw. */
   observeGuard?: (id: string, run: GuardRun, value: boolean | undefined) => void;
+  /** Called for each plain action that a step triggers. */
+  observeAction?: (action: PlainAction) => void;
+  /** The names of the delays that the current step has used, if their durations do not tell them apart. */
+  readonly delays: string[];
   readonly states: readonly StateInfo[];
   readonly transitions: readonly TransitionInfo[];
   readonly byId: ReadonlyMap<string, TransitionInfo>;
@@ -107,7 +112,8 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
   const { implementations } = copy as unknown as { readonly implementations: Record<string, object> };
   // Actors and delays that the application supplies later through `provide` get default implementations.
   implementations["actors"] = withDefault(implementations["actors"] ?? {}, idleActor);
-  implementations["delays"] = withDefault(implementations["delays"] ?? {}, defaultDelayMs);
+  const delays: string[] = [];
+  implementations["delays"] = withDefaultDelays(implementations["delays"] ?? {}, delays);
   // Before 5.19, XState would drop an action without an implementation unreported.
   implementations["actions"] = withDefault(implementations["actions"] ?? {}, () => undefined);
   const nodes = nodesBelow(copy.root as AnyStateNode);
@@ -129,6 +135,7 @@ export function readChart(machine: AnyStateMachine, edit?: EditNodes): Chart {
   const chart: Chart = {
     machine: copy,
     decisions: {},
+    delays,
     states: nodes
       .filter((node) => node.parent !== undefined)
       .map((node) => ({ path: pathOf(node), type: node.type, node })),
@@ -185,6 +192,18 @@ const defaultDelayMs = 1000;
 function withDefault(given: object, missing: unknown): object {
   return new Proxy(given, {
     get: (target, name) => (name in target ? (Reflect.get(target, name) as unknown) : missing),
+  });
+}
+
+/** Appends the name of a delay to `used` when it is read, unless it has a duration of its own. */
+function withDefaultDelays(given: object, used: string[]): object {
+  const durations = Object.values(given);
+  return new Proxy(given, {
+    get: (_, name) => {
+      const ms: unknown = Reflect.get(given, name);
+      if (ms === undefined || durations.indexOf(ms) !== durations.lastIndexOf(ms)) used.push(String(name));
+      return ms ?? defaultDelayMs;
+    },
   });
 }
 

@@ -5,31 +5,14 @@ import { attempt } from "./recording-proxy.ts";
 import { childrenOf, namesAlong, nodesIn, parseFunction, type Syntax } from "./syntax.ts";
 
 const exchangeName = "$quorate";
-const compiledImport = /^(import_\w+|__vi\w+_\d+__)$/;
+export const compiledImport = /^(import_\w+|__vi\w+_\d+__)$/;
 
 /** The id of the script that declares each function that `closureOf` has read. */
 const scriptIds = new WeakMap<object, string | undefined>();
-const scriptUrls = new Map<string | undefined, string>();
 
-function scriptIdOf(run: object): string | undefined {
+export function scriptIdOf(run: object): string | undefined {
   if (!scriptIds.has(run)) closureOf(run, new Set());
   return scriptIds.get(run);
-}
-
-/** Whether a package or Node.js declares `helper`, in another file than that of its `caller`. */
-export function isOfLibrary(helper: object, caller: object): boolean {
-  const id = scriptIdOf(helper);
-  if (id === scriptIdOf(caller)) return false;
-  if (!scriptUrls.has(id)) {
-    // Enabling the debugger lists all scripts, which takes about 50 ms.
-    const session = new Session();
-    session.connect();
-    session.on("Debugger.scriptParsed", ({ params }) => scriptUrls.set(params.scriptId, params.url));
-    session.post("Debugger.enable");
-    session.disconnect();
-    if (!scriptUrls.has(id)) scriptUrls.set(id, "");
-  }
-  return /^node:|[\\/]node_modules[\\/]/.test(scriptUrls.get(id) ?? "");
 }
 
 /** Reads the variables with the given names from a function's closure. An in-thread inspector session replies synchronously. */
@@ -94,11 +77,15 @@ export function chainsIn(node: Syntax): string[][] {
     .flatMap(chainsIn);
 }
 
+/** Lists the variables that some nodes declare. */
+export function localsOf(nodes: readonly Syntax[]): Set<string | undefined> {
+  return new Set(nodes.flatMap(declaredBy).flatMap((one) => (one ? chainsIn(one).map(([name]) => name) : [])));
+}
+
 export function referencesOf(run: unknown): Reference[] {
   const tree = parseFunction(run)?.tree;
   if (tree === undefined) return [];
-  const patterns = nodesIn(tree).flatMap(declaredBy);
-  const declared = new Set(patterns.flatMap((one) => (one ? chainsIn(one).map(([name]) => name) : [])));
+  const declared = localsOf(nodesIn(tree));
   const chains = chainsIn(tree).filter(([name]) => !declared.has(name) && name !== "arguments");
   const variables = closureOf(run, new Set(chains.map(([name = ""]) => name)));
   return chains.map(([root = "", ...rest]) => {

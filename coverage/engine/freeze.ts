@@ -37,7 +37,11 @@ export function fixLocale(): void {
 }
 
 /** The items of the stubs of `localStorage` and `sessionStorage`. A write replaces the object, and `freeze` undoes it. */
-export const stored: { items: Readonly<Record<string, string | undefined>> } = { items: {} };
+export const stored = {
+  items: {} as Readonly<Record<string, string | undefined>>,
+  /** Every key that was read or written. */
+  keys: new Set<string>(),
+};
 
 /** Runs `step` with the clock fixed at `nowMs` after `epochMs`. Steps with the same `seed` draw the same random numbers. */
 export function freeze<T>(nowMs: number, seed: number, step: () => T): T {

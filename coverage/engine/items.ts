@@ -109,9 +109,11 @@ export function effectsOf(chart: Chart, before: World, step: Step): string[] {
     histories.some(({ path }) => isBelow(leaf, path.slice(0, -1).join("."))),
   );
   const summary = [`[${[...kinds].join(", ")}]`, ...(changes.length === 0 ? ["{}"] : []), ...restored].join(" ");
-  // A step that stays in its state shows a guard's result only by a change, so a limit needs a step that makes one.
+  // A step that stays in its state shows a guard's result only by a change, so a limit or a row needs one.
   const limits = (changes.length > 0 && isStaying(before, step.world) ? step.outcomes : [])
-    .filter(({ transition, condition }) => condition.endsWith(" its limit") && step.taken.includes(transition))
+    .filter(
+      ({ transition, condition }) => / its limit$| is the row /.test(condition) && step.taken.includes(transition),
+    )
     .map(({ condition }) => changeWhile(condition));
   return [summary, ...changes, ...new Set(limits)].map((text) => item.effects(step.taken, text));
 }

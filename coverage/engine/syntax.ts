@@ -1,4 +1,4 @@
-/** Parses source text with acorn. The parser is loaded on first use, because running a written test never needs it. */
+/** Parses source text with acorn. The parser is loaded on first use, because a written test needs it only for plain actions. */
 import { createRequire } from "node:module";
 import type { Options, Parser } from "acorn";
 import {

@@ -1,6 +1,6 @@
 /**
  * Runs a chart as pure steps over a `World`: a snapshot, virtual time, pending timers, and invoked actors that never start. Actions
- * are not executed; a step returns them as data.
+ * are not executed; a step returns them as data, from which `callsOf` runs the plain ones dry.
  *
  * The stepper calls `machine.transition` with its own actor scope. The machine may come from another copy of XState:
  * the actors that are created here use it only through the interface of all actor logic.
@@ -11,6 +11,7 @@ import {
   transitionsTaken,
   allowDuplicateSystemIds,
   DeferredActions,
+  type ExecutableAction,
   type RaiseParams,
   type ReportedAction,
   type SendToParams,
@@ -21,11 +22,13 @@ import { isCheckName, stubChecks } from "./actions.ts";
 import { activePaths, type Chart, type Decisions, type GuardOutcome, originalOf } from "./chart.ts";
 import type { AnyModel, Outcome, Reaction } from "./model.ts";
 import { Checkpoint, copyPlain } from "./in-place.ts";
+import { isAnonymous } from "./known-behaviour.ts";
 import { standInForSystemActors } from "./system-actors.ts";
 import { isActorRef } from "./values.ts";
 import { type History, withoutPreempted } from "#common/xstate-conflicts";
 import { type GivenState, startedIn } from "./given-state.ts";
 import { giveClasses } from "./error-classes.ts";
+import { dryFunctionOf, type PlainAction } from "./dry-run.ts";
 import { parseStep } from "./step.ts";
 
 export interface AnyEvent {
@@ -77,6 +80,10 @@ export interface Step {
   readonly taken: readonly string[];
   readonly outcomes: readonly GuardOutcome[];
   readonly effects: readonly Effect[];
+  /** The plain actions that have code. One is null if XState, before 5.19, does not report its arguments. */
+  readonly plain?: readonly (TimedAction | null)[];
+  /** The named delays that have started, if their durations do not tell them apart. */
+  readonly delays?: readonly string[];
   /** The paths of all states that were active in any microstep. */
   readonly visited: ReadonlySet<string>;
   /** The message if a guard or action threw or the machine failed, else null. A failed step leaves the world unchanged. */
@@ -87,6 +94,11 @@ export interface Step {
   readonly rests?: readonly Rest[];
   /** The exception behind `error`. */
   readonly thrown?: unknown;
+}
+
+interface TimedAction extends PlainAction {
+  readonly nowMs: number;
+  readonly seed: number;
 }
 
 /** Timers without a delay may follow each other for ever in a real actor, but a step cannot. */
@@ -104,6 +116,8 @@ interface WorldDraft extends Mutable<World> {
   readonly taken: string[];
   readonly outcomes: GuardOutcome[];
   readonly effects: Effect[];
+  readonly plain: (TimedAction | null)[];
+  readonly delays: string[];
   readonly visited: Set<string>;
   /** The queue of events that the machine has sent to itself. */
   readonly own: AnyEvent[];
@@ -250,8 +264,8 @@ export class Stepper {
     }
     const mutated = checkpoint.restore(() => {
       const { context, output } = (draft.snapshot ?? {}) as Partial<AnyMachineSnapshot>;
-      const [values, effects] = copyPlain([{ context, output }, draft.effects] as const);
-      Object.assign(draft, { effects, snapshot: { ...draft.snapshot, ...values } });
+      const [values, effects, plain] = copyPlain([{ context, output }, draft.effects, draft.plain] as const);
+      Object.assign(draft, { effects, plain, snapshot: { ...draft.snapshot, ...values } });
       const last = draft.rests.pop();
       if (last !== undefined) draft.rests.push({ event: last.event, snapshot: draft.snapshot });
     });
@@ -259,7 +273,8 @@ export class Stepper {
     const timers = snapshot?.status === "active" ? draft.timers : [];
     const after = { snapshot, nowMs, timers, settled, order, events, storage };
     const world = error !== null && before !== null ? before : after;
-    return { world, taken, outcomes, effects, visited, error, mutated, rests, thrown };
+    const { plain, delays } = draft;
+    return { world, taken, outcomes, effects, plain, delays, visited, error, mutated, rests, thrown };
   }
 
   #receive(draft: WorldDraft, event: AnyEvent): void {
@@ -287,18 +302,19 @@ export class Stepper {
     this.#microsteps.clear();
     this.#visitedValue = undefined;
     this.#history = draft.snapshot?.historyValue;
-    const { outcomes } = this.chart;
-    outcomes.length = 0;
+    const { outcomes, delays } = this.chart;
+    outcomes.length = delays.length = 0;
     try {
       freeze(draft.nowMs, draft.events, () => {
         stored.items = draft.storage ?? stored.items;
         Object.assign(draft, { snapshot: this.#deferred.during(step), storage: stored.items });
       });
+      draft.delays.push(...delays);
+      if (draft.snapshot.value !== this.#visitedValue) this.#visit(draft, draft.snapshot);
+      for (const action of this.#actions) this.#take(draft, action);
     } finally {
       draft.outcomes.push(...outcomes);
     }
-    if (draft.snapshot.value !== this.#visitedValue) this.#visit(draft, draft.snapshot);
-    for (const action of this.#actions) this.#take(draft, action);
   }
 
   #inspected(event: InspectionEvent): void {
@@ -327,7 +343,8 @@ export class Stepper {
   }
 
   /** Interprets an action: it starts or cancels a timer, queues an event for the machine itself, or records an effect. */
-  #take(draft: WorldDraft, { type, params }: ReportedAction): void {
+  #take(draft: WorldDraft, action: ReportedAction): void {
+    const { type, params } = action;
     switch (type) {
       case "xstate.raise": {
         const { event, id, delay } = params as RaiseParams;
@@ -369,7 +386,20 @@ export class Stepper {
         return;
       default:
         this.#recordEffect(draft, params === undefined ? { type } : { type, params });
+        this.#notePlain(draft, action);
     }
+  }
+
+  #notePlain(draft: WorldDraft, { type, params, exec, info }: ReportedAction & Partial<ExecutableAction>): void {
+    const { actions } = originalOf(this.chart).implementations;
+    if (info === undefined && (isAnonymous({ type }, this.chart.machine) || dryFunctionOf(actions[type]) !== null))
+      draft.plain.push(null);
+    if (info === undefined || exec === undefined || dryFunctionOf(exec) === null) return;
+    const { nowMs, events: seed } = draft;
+    const action = { type, run: exec, context: info.context, event: info.event, params, nowMs, seed };
+    draft.plain.push(action);
+    const { observeAction } = this.chart;
+    if (observeAction !== undefined) freeze(nowMs, seed, () => observeAction(action));
   }
 
   #nameOf(to: AnyActorRef | undefined): string {
@@ -426,6 +456,8 @@ function draftOf({ snapshot, nowMs, timers, settled, order, events, storage }: W
     taken: [],
     outcomes: [],
     effects: [],
+    plain: [],
+    delays: [],
     visited: new Set(),
     own: [],
     rests: [],

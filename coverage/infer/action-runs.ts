@@ -59,6 +59,13 @@ export function observeActions(chart: Chart, observe: Observer): Map<string, Any
   return all.set(owner, [context]);
 }
 
+/** Names each action of a chart as `observeActions` does. */
+export function ownersOf({ machine }: Chart): Map<unknown, string> {
+  const owners = new Map<unknown, string>();
+  replaceActions(machine, (action, owner) => (owners.has(action) || owners.set(action, owner), action));
+  return owners;
+}
+
 /** Stands in for `spawn`, because a second run must not create a second actor. */
 const spawn = (_: unknown, options: unknown): object => ({ options, send: () => undefined });
 

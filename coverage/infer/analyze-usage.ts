@@ -4,6 +4,7 @@
  */
 import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { nodesBelow, operandsOf, type Chart } from "../engine/chart.ts";
+import { dryFunctionOf, dryFunctionsOf, dryRun, type PlainAction, plainHooks } from "../engine/dry-run.ts";
 import { clockReads } from "../engine/freeze.ts";
 import { declaredFor } from "../engine/declared.ts";
 import {
@@ -59,6 +60,7 @@ interface Flow {
 }
 
 const maxAttempts = 3;
+const maxInverted = 6;
 const maxLiterals = 160;
 /** The search distinguishes counter values up to this number, even if no guard contains a larger literal. */
 const minCounterLimit = 3;
@@ -67,6 +69,16 @@ const isSmall = (value: unknown): value is number => typeof value === "number" &
 /** Returns a function that reads the id of a `sendTo` target. The target must be an actor reference, and the stepper needs only its id. */
 function address(to: unknown): AnyFunction {
   return (...args) => ((typeof to === "function" && !isProxy(to) ? to(...args) : to) as { id?: unknown }).id;
+}
+
+/** A recording proxy passes every test, so each further run of a plain action inverts one of its first tests. */
+function dryRunsOf(action: unknown): AnyFunction[] {
+  const tests = dryFunctionsOf(action).some(({ hasChoices }) => hasChoices) ? maxInverted : 0;
+  return Array.from({ length: dryFunctionOf(action) === null ? 0 : tests + 1 }, (_, inverted) => (args, params) => {
+    let count = 0;
+    const test = (__: string, value: unknown): unknown => ((count += 1) === inverted ? !value : value);
+    dryRun({ ...(args as PlainAction), run: action as AnyFunction, params }, { ...plainHooks, test });
+  });
 }
 
 function mergeUse(known: Use, { calls, hints }: Use): void {
@@ -210,6 +222,7 @@ export class UsageAnalysis {
       const { to, assignment } = builtinOf(action, machine) ?? {};
       for (const run of [address(to), ...functionsOfAction(action, machine)]) trace(run);
       traceAssignment(assignment);
+      for (const run of dryRunsOf(builtinOf(action, machine))) trace(run);
     }
     for (const run of inputsAround(definition)) trace(run);
   }

@@ -1,9 +1,10 @@
 /** Finds the user's functions that a guard or an action names, so that their conditions count before any step runs. */
 import { isBuiltInGuard } from "#common/xstate-internals";
-import { isOfLibrary, referencesOf } from "../engine/closures.ts";
+import { referencesOf } from "../engine/closures.ts";
 import type { AnyFunction } from "../engine/functions.ts";
 import { isUsersCode } from "../engine/own-code.ts";
 import { attempt } from "../engine/recording-proxy.ts";
+import { isOfLibrary } from "../engine/scripts.ts";
 import { parseFunction } from "../engine/syntax.ts";
 
 const known = new WeakMap<object, readonly AnyFunction[]>();

@@ -6,7 +6,7 @@ import { attempt, isPlain } from "../engine/recording-proxy.ts";
 import { structured, type PayloadSlot } from "./samples.ts";
 import type { Comparison } from "./tracer.ts";
 
-const maxMembers = 12;
+const maxMembers = 16;
 const maxLength = 5000;
 
 /**

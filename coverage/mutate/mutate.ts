@@ -1,9 +1,8 @@
 /** Mutation testing: measures the share of mutants that a suite distinguishes from the original chart. */
 import { activePaths, readChart, type Chart } from "../engine/chart.ts";
-import { baselineSuites, type Suite } from "./baselines.ts";
 import type { GraphEdge } from "../plan/explore.ts";
 import type { Input } from "../engine/inputs.ts";
-import { criterionOf, item } from "../engine/items.ts";
+import { item } from "../engine/items.ts";
 import type { AnyModel } from "../engine/model.ts";
 import { mutantsOf, operators, type Mutant, type Operator } from "./mutants.ts";
 import { expectationOf, type SearchedPlan, type PlanTest } from "../plan/plan.ts";
@@ -24,17 +23,6 @@ export interface Equivalent {
   readonly why: string;
 }
 
-export interface SuiteScore {
-  readonly name: string;
-  readonly tests: number;
-  readonly steps: number;
-  /** The number of distinct transitions that the suite takes. */
-  readonly transitions: number;
-  readonly killed: number;
-  readonly score: number;
-  readonly note: string;
-}
-
 export interface OperatorScore {
   readonly operator: Operator;
   readonly mutants: number;
@@ -51,31 +39,13 @@ export interface MutationReport {
   readonly score: number;
   readonly operators: readonly OperatorScore[];
   readonly survivors: readonly Survivor[];
-  /** The score of the plan, followed by those of the baseline suites. */
-  readonly suites: readonly SuiteScore[];
-  /** The number of transitions in the chart. */
-  readonly transitions: number;
 }
 
-export interface MutateOptions {
-  /** Whether to measure xstate/graph and random walks too. Default true. */
-  readonly baselines?: boolean | undefined;
-  /** The seed of the random walks. */
-  readonly seed?: number | undefined;
-}
-
-export function mutate(model: AnyModel, plan: SearchedPlan, options: MutateOptions = {}): MutationReport {
+export function mutate(model: AnyModel, plan: SearchedPlan): MutationReport {
   const events = [...new Set(plan.graph.inputs.sends.map(({ type }) => type))];
   const mutants = mutantsOf(model.machine, events);
-  const own: Suite = { name: "plan", tests: plan.tests, note: "" };
-  const suites = options.baselines === false ? [own] : [own, ...baselineSuites(plan, options.seed)];
-  const killers = suites.map(({ tests }) => tests.map((test) => ({ test, covers: new Set(test.covers) })));
-  const killedBy = suites.map((): Mutant[] => []);
-  for (const mutant of mutants) {
-    const chart = readChart(model.machine, mutant.edit);
-    for (const [at, tests] of killers.entries()) if (isKilled(model, mutant, chart, tests)) killedBy[at]?.push(mutant);
-  }
-  const killed = new Set(killedBy[0]);
+  const tests = plan.tests.map((test) => ({ test, covers: new Set(test.covers) }));
+  const killed = new Set(mutants.filter((one) => isKilled(model, one, readChart(model.machine, one.edit), tests)));
   const isLeft = (mutant: Mutant): boolean => !killed.has(mutant);
   // A mutant that a test has killed is not equivalent, even if it has a proof.
   const equivalent = mutants.filter((mutant) => mutant.equivalent !== "" && isLeft(mutant));
@@ -96,26 +66,11 @@ export function mutate(model: AnyModel, plan: SearchedPlan, options: MutateOptio
     survivors: mutants
       .filter((mutant) => isLeft(mutant) && mutant.equivalent === "")
       .map((mutant) => ({ operator: mutant.operator, text: mutant.text, isLike: isLikeOriginal(plan, mutant) })),
-    suites: suites.map((suite, at) => scoreOf(suite, killedBy[at]?.length ?? 0, faults)),
-    transitions: plan.graph.chart.transitions.length,
   };
 }
 
 function ratio(part: number, all: number): number {
   return all === 0 ? 1 : part / all;
-}
-
-function scoreOf({ name, tests, note }: Suite, killed: number, mutants: number): SuiteScore {
-  const covered = new Set(tests.flatMap(({ covers }) => covers));
-  return {
-    name,
-    tests: tests.length,
-    steps: tests.reduce((sum, { steps }) => sum + steps.length, 0),
-    transitions: [...covered].filter((id) => criterionOf(id) === "transitions").length,
-    killed,
-    score: ratio(killed, mutants),
-    note,
-  };
 }
 
 interface Killer {

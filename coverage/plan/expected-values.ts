@@ -21,6 +21,7 @@ export function withValuesOf(expect: Expectation, replace: Replace): Expectation
         ? one
         : { ...one, params: replace(one.params, `a parameter of ${one.type}`, valueIn) };
     }),
+    ...(expect.calls !== undefined && { calls: replace(expect.calls, "a call of an action", (other) => other.calls) }),
     ...(expect.output !== undefined && { output: replace(expect.output, "the output", (other) => other.output) }),
     ...(expect.meta !== undefined && { meta: each("meta", "the meta of ") }),
   };

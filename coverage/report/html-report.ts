@@ -88,18 +88,6 @@ function mutationTables(found: MutationReport, named: (text: string) => string):
       ]),
     ),
     table(
-      "By suite",
-      [["suite"], ...numbers("tests", "steps", "transitions", "killed"), ["note"]],
-      found.suites.map(({ name, tests, steps, transitions, score, note }) => [
-        name,
-        tests,
-        steps,
-        `${transitions} of ${found.transitions}`,
-        percent(score),
-        note,
-      ]),
-    ),
-    table(
       "Surviving",
       [["operator"], ["mutant", "code"], ["note"]],
       found.survivors.map(({ operator, text, isLike }) => [

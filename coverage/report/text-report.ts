@@ -102,12 +102,6 @@ function mutationLines(found: MutationReport): string[] {
       ({ operator, mutants, killed, equivalent }) =>
         `  ${operator.padEnd(24)} ${killed} of ${mutants}${equivalent === 0 ? "" : `, equivalent: ${equivalent}`}`,
     ),
-    "beside it, with the same payloads and the same comparison:",
-    ...found.suites.map(
-      ({ name, tests, steps, transitions, score, note }) =>
-        `  ${name.padEnd(28)} ${String(tests).padStart(5)} tests ${String(steps).padStart(6)} steps ` +
-        `${String(transitions).padStart(4)} of ${found.transitions} transitions ${percent(score).padStart(6)}${note === "" ? "" : `  (${note})`}`,
-    ),
     ...(found.survivors.length === 0
       ? []
       : [

@@ -41,6 +41,7 @@ export interface Attempt {
 export interface Expected {
   readonly to?: string | readonly string[] | undefined;
   readonly does?: readonly unknown[] | undefined;
+  readonly calls?: unknown;
   readonly now?: Readonly<Record<string, unknown>> | undefined;
 }
 
@@ -102,12 +103,13 @@ export function leadsTo({ source, targets }: TransitionInfo, paths: readonly str
 
 const actionName = (action: unknown): string => brief([action].flat()[0]).replace(/^'(.*)'$/, "$1");
 
-function pastOf({ does = [], now = {} }: Expected, targets: readonly string[]): string {
+function pastOf({ does = [], calls, now = {} }: Expected, targets: readonly string[]): string {
   if (targets.length > 0) return `went to ${targets.join(" and ")}`;
   const fields = new Set(Object.keys(now).map((path) => `context.${path.split(".")[0]}`));
   const parts = [
     ...(fields.size > 0 ? [`set ${[...fields].join(", ")}`] : []),
     ...(does.length > 0 ? [`ran ${does.map(actionName).join(", ")}`] : []),
+    ...(does.length === 0 && Array.isArray(calls) ? [`called ${calls.map(actionName).join(", ")}`] : []),
   ];
   return parts.join(" and ") || "stayed there";
 }
@@ -128,6 +130,25 @@ function actionsText(actual: readonly unknown[], expected: readonly unknown[]): 
   const parts = [gone && `no longer runs ${gone}`, added && `now runs ${added}`].filter((part) => part !== "");
   const text = parts.join(", and ") || `runs ${now.join(", ")}; it ran ${old.join(", ")}`;
   return { aspect: text, text };
+}
+
+function callText(call: unknown): string {
+  const [name, ...args] = [call].flat();
+  const list = args.map((one) => brief(one)).join(", ");
+  if (!Array.isArray(call)) return actionName(name);
+  return typeof name === "string" && name.endsWith(" =")
+    ? `${actionName(name)} ${list}`
+    : `${actionName(name)}(${list})`;
+}
+
+function callsText(actual: readonly unknown[], expected: readonly unknown[]): Pick<Deviation, "aspect" | "text"> {
+  const gone = expected.filter((one) => !actual.some((other) => matches(other, one)));
+  const added = actual.filter((one) => !expected.some((other) => matches(one, other)));
+  const [now, old] = (gone.length + added.length > 0 ? [added, gone] : [actual, expected]).map((calls) =>
+    calls.map(callText).join(", "),
+  );
+  const text = now === "" ? `no longer calls ${old}` : old === "" ? `now calls ${now}` : `calls ${now}; it was ${old}`;
+  return { aspect: [...added, ...gone].map(actionName).join(), text };
 }
 
 /** Lists the innermost parts in which two objects differ, because a message shows only the start of a long value. */
@@ -227,5 +248,7 @@ export function deviationOf(chart: Chart, attempt: Attempt, failure?: Comparison
   if (isIgnored) return as("new", "is now handled");
   if (what === "the actions")
     return { ...as("changed", ""), ...actionsText(actual as unknown[], failure.expected as unknown[]) };
+  if (what === "the calls")
+    return { ...as("changed", ""), ...callsText(actual as unknown[], [failure.expected].flat()) };
   return { ...as("changed", ""), ...valuesText(failure) };
 }

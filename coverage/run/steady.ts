@@ -93,7 +93,7 @@ class Repeater {
     const withSameKeys = (value: unknown, path: readonly string[]): unknown => {
       const other = partAt(actual, path);
       if (matches(other, value) || (!Array.isArray(value) && !isRecord(value))) return value;
-      const isData = path.length > (path[0] === "effects" ? 2 : path[0] === "output" ? 0 : 1);
+      const isData = path.length > (path[0] === "effects" ? 2 : /^(output|calls)$/.test(path[0] ?? "") ? 0 : 1);
       const keysOf = (one: unknown): string[] => Object.keys(one ?? {}).sort();
       if (isData && !matches(keysOf(other), keysOf(value))) return (note(path), anything);
       // The depth ends the descent into a cycle.

@@ -18,7 +18,6 @@ import {
   type LiteralOptions,
 } from "../engine/values.ts";
 import { namesFor, type Origin } from "./constant-names.ts";
-import { inlineActionsOf } from "./inline-actions.ts";
 import { withoutProse } from "./prose.ts";
 import { causeOf, type Names } from "./titles.ts";
 
@@ -31,7 +30,6 @@ const maxLines = 6;
 interface Difference {
   readonly entered: readonly string[];
   readonly changes: readonly Change[];
-  readonly inline: number;
 }
 
 interface Style {
@@ -92,7 +90,6 @@ export class Assertions {
         this.#differences.set(step, {
           entered: expect.states.filter((state) => !before.includes(state)),
           changes: changesByPath(context, expect.changes, (value) => literal(writable(value)).length),
-          inline: style.isStrict ? 0 : inlineActionsOf(step, before, plan.graph.chart),
         });
         // A step that several tests begin with is printed once.
         path += `\n${step.label}`;
@@ -113,11 +110,10 @@ export class Assertions {
 
   /** Prints the properties of a step's `StepResult`. */
   ofStep(step: PlanStep): string[] {
-    const { entered = [], changes = [], inline = 0 } = this.#differences.get(step) ?? {};
+    const { entered = [], changes = [] } = this.#differences.get(step) ?? {};
     return [
       ...(entered.length === 0 ? [] : [`to: ${this.#states(entered)}`]),
       ...this.#common(step.expect),
-      ...(inline === 0 ? [] : [`inline: ${inline}`]),
       ...(changes.length === 0 ? [] : [`now: ${this.#object(changes)}`]),
     ];
   }
@@ -130,7 +126,7 @@ export class Assertions {
   }
 
   #common(expect: Expectation): string[] {
-    const { status, output, tags } = expect;
+    const { status, output, tags, calls } = expect;
     const meta = this.#meta(expect);
     const does = this.#does(expect);
     return [
@@ -139,6 +135,7 @@ export class Assertions {
       ...(meta.length === 0 ? [] : [`meta: ${this.#object(meta)}`]),
       ...(output === undefined ? [] : [`output: ${literal(writable(output), "      ", this.#options)}`]),
       ...(does.length === 0 ? [] : [`does: ${literal(does, "      ", this.#options)}`]),
+      ...(calls === undefined ? [] : [`calls: ${literal(writable(calls), "      ", this.#options)}`]),
     ];
   }
 
@@ -175,6 +172,10 @@ export class Assertions {
     for (const [, meta] of this.#meta(step.expect)) this.#count(writable(meta), "meta", place);
     for (const effect of this.#does(step.expect))
       if (Array.isArray(effect)) this.#count(effect[1], String(effect[0]).replace(/^start .*/s, "input"), place);
+    for (const call of [writable(step.expect.calls)].flat())
+      if (Array.isArray(call))
+        for (const one of call)
+          this.#count(one, `${/[\w$]+(?=\W*$)/.exec(String(call[0]))?.[0] ?? "call"}Argument`, place);
   }
 
   /** Counts the occurrences of long values inside `value`, and returns its nesting depth. */

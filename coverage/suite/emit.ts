@@ -180,7 +180,7 @@ class TestWriter {
     const used = runtimeNames.filter((one) => variables.has(one));
     const declarations = [
       ...(from.isModel || loadsInHook(from, runner) ? [] : [`const model = ${definition};`]),
-      ...(strict ? [] : ["// The tests ignore context fields and anonymous actions that are added later."]),
+      ...(strict ? [] : ["// The tests ignore logging, and context fields that are added later."]),
       this.#checks(),
       ...needed,
     ];
@@ -203,7 +203,7 @@ class TestWriter {
   #checks(): string {
     const { strict, allowSideEffects } = this.#options;
     const checks = strict === true ? { strict } : { fields: fieldsOf(this.#plan) };
-    return `const startChart = ${withObject("startChartWith(", { ...checks, blockSideEffects: allowSideEffects !== true })};`;
+    return `const startChart = ${withObject("startChartWith(", { ...checks, calls: true, blockSideEffects: allowSideEffects !== true })};`;
   }
 
   #violation({ invariant, test: { start, steps } }: Violation): string {

@@ -32,11 +32,8 @@ function canonical(value: unknown, withSkips: boolean): string {
 
 const meaningOf = (text: string, withSkips: boolean): string => canonical(parseFile(text) ?? text, withSkips);
 
-/** Files of 0.9.0 pass these options to `startChartWith`, where they have no effect. */
-const idleOptions = /(?:\b(?:exactDelivery|systemActors): true,\s*)+(?=blockSideEffects:)/;
-
 /** The result is the same for files that differ only in their layout, their comments, and the tests that they skip. */
-export const testsMeaningOf = (text: string): string => meaningOf(text.replace(idleOptions, ""), false);
+export const testsMeaningOf = (text: string): string => meaningOf(text, false);
 
 function checksumOf(text: string): string {
   const rest = text.replace(checksumLine, "");

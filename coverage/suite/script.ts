@@ -123,10 +123,11 @@ export function stepsIn({ starts }: Script): ScriptStep[] {
 
 /** Lists the values of the user's machine that the steps of a file expect. */
 export function valuesIn(script: Script): unknown[] {
-  return stepsIn(script).flatMap(({ expected: { now = {}, context, does, output, meta } = {} }) => [
+  return stepsIn(script).flatMap(({ expected: { now = {}, context, does, calls, output, meta } = {} }) => [
     Object.values(now),
     context,
     does,
+    calls,
     output,
     meta,
   ]);

@@ -7,6 +7,7 @@ import { fingerprintsIn } from "./fingerprints.ts";
 import { type HandlerList, handlersIn } from "./handler-list.ts";
 import type { Source } from "./imports.ts";
 import { isEdited, testsMeaningOf } from "./meaning.ts";
+import { uncheckedIn } from "./unchecked.ts";
 import { untestedIn } from "./untested.ts";
 
 /** How a test file gets its machine: by a plain import, through `importSource`, or through that in CommonJS. */
@@ -49,6 +50,8 @@ export interface Suite {
   readonly handlers: HandlerList | undefined;
   /** The names of the transitions that have no test. */
   readonly untested: readonly string[];
+  /** The fingerprint of all code, and those of the parts that no test checks. */
+  readonly unchecked: readonly string[];
   readonly tests: readonly SuiteTest[];
   /** The positions of the skipped tests. */
   readonly skipped: readonly number[];
@@ -137,6 +140,7 @@ export function readSuite(text: string): Suite {
     fingerprints: fingerprintsIn(text),
     handlers: handlersIn(text),
     untested: untestedIn(text),
+    unchecked: uncheckedIn(text),
     tests,
     skipped: tests.flatMap(({ isSkipped }, at) => (isSkipped ? at : [])),
     constants,

@@ -40,7 +40,6 @@ export const probed = [
   "common/input/input-files",
   "common/nearest-name",
   "coverage/infer/infer-model",
-  "coverage/mutate/baselines",
   "coverage/check/plan-tests",
   "coverage/project/load",
   "coverage/project/watchdog",

@@ -5,6 +5,7 @@ import * as xstate from "xstate";
 import { type Compared, compareTests } from "#coverage/compare/compare";
 import { withFingerprints } from "#coverage/suite/fingerprints";
 import { withHandlers } from "#coverage/suite/handler-list";
+import { uncheckedOf, withUnchecked } from "#coverage/suite/unchecked";
 import { withUntested } from "#coverage/suite/untested";
 import { defineModel } from "#coverage/coverage";
 import { emit } from "#coverage/suite/emit";
@@ -17,7 +18,7 @@ import { readSuite } from "#coverage/suite/suite";
 
 export function machineOf(config: string): xstate.AnyStateMachine {
   const make = runInThisContext(
-    `({ assertEvent, assign, cancel, enqueueActions, forwardTo, raise, sendTo, spawnChild }) => (${config})`,
+    `({ assertEvent, assign, cancel, enqueueActions, forwardTo, fromPromise, raise, sendTo, spawnChild }) => (${config})`,
   );
   return xstate.createMachine(make(xstate));
 }
@@ -39,7 +40,13 @@ export const fileOf = (plan: SearchedPlan): string =>
 
 /** Returns a file with the comments that the command adds. */
 export const listedFileOf = (plan: SearchedPlan): string =>
-  withHandlers(withUntested(withFingerprints(fileOf(plan), plan.model.machine), plan), plan);
+  withHandlers(
+    withUnchecked(
+      withUntested(withFingerprints(fileOf(plan), plan.model.machine), plan),
+      uncheckedOf(plan.model, plan.tests),
+    ),
+    plan,
+  );
 
 export const write = (config: string): string => listedFileOf(planOf(machineOf(config)));
 

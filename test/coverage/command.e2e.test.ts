@@ -211,12 +211,10 @@ describe("a machine alone, and with a model", () => {
     expect(out).toMatch(/no transition leads to "forgotten"/);
   });
 
-  it("prints the mutation score beside baselines, and fails below a wanted one", { timeout: 600_000 }, async () => {
+  it("prints the mutation score, and fails below a wanted one", { timeout: 600_000 }, async () => {
     const good = await run(at("model.mjs"), "--mutate", "--min-score", "70");
     expect(good.code).toBe(0);
     expect(good.out).toMatch(/mutants: \d+ of \d+ killed/);
-    expect(good.out).toMatch(/xstate\/graph shortest paths +\d+ tests/);
-    expect(good.out).toMatch(/random walks, seed 1/);
     const poor = await run(at("model.mjs"), "--criterion", "states", "--mutate", "--min-score", "99");
     expect(poor.code).toBe(1);
     expect(poor.err).toMatch(/the mutation score is .*below 99%/);

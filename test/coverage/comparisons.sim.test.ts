@@ -7,7 +7,7 @@ import { findModel } from "#coverage/infer/infer-model";
 import { planWithSearch } from "#coverage/check/plan-tests";
 import type { SearchedPlan } from "#coverage/plan/plan";
 import { literal } from "#coverage/engine/values";
-import { instrument, type Hooks } from "#coverage/infer/instrument";
+import { instrument, type Hooks } from "#coverage/engine/instrument";
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the machines are untyped, as in a JavaScript project
 type Loose = any;

@@ -159,7 +159,7 @@ describe("the figures", () => {
 
   it("of mutants are the file's", async () => {
     const today = planOf(machineOf(guarded));
-    expect(mutateFile(today, await stepsOf(text, today)).suites[0]?.steps).toBe(plan.steps);
+    expect(mutateFile(today, await stepsOf(text, today)).killed).toBeLessThan(mutate(today.model, today).killed);
     expect(mutateFile(plan, await stepsOf(text, plan)).killed).toBe(mutate(plan.model, plan).killed);
   });
 });

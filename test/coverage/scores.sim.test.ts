@@ -19,7 +19,7 @@ describe.each(Object.entries(models).filter(([name]) => isFull || !large.include
   let found: MutationReport;
 
   it("kills at least 97% of the mutants that are not equivalent", { timeout: 600_000 }, () => {
-    found = mutate(model, planWithSearch(model), { baselines: false });
+    found = mutate(model, planWithSearch(model));
     expect(found.score).toBeGreaterThanOrEqual(0.97);
     // What lives, lives because nothing that was explored tells it apart.
     expect(found.survivors.filter(({ isLike, text }) => !isLike && !open.some((one) => text.startsWith(one)))).toEqual(

@@ -1,7 +1,6 @@
 /**
  * `node test/coverage/table.mjs FOLDER`: what `quorate coverage` takes of each machine in a folder with nothing given, whether the tests
- * that it writes pass, and the CPU seconds of these tests and of the whole command. Beside it xstate/graph with the same payloads and
- * outputs.
+ * that it writes pass, and the CPU seconds of these tests and of the whole command.
  */
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
@@ -9,23 +8,6 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 
 const root = join(import.meta.dirname, "../..");
-const graphLimitMs = 20_000;
-
-/** What xstate/graph takes. Runs in its own process: it may never end. */
-async function graph(file) {
-  const { findModel } = await import(join(root, "dist/coverage/infer/infer-model.js"));
-  const { planWithSearch } = await import(join(root, "dist/coverage/check/plan-tests.js"));
-  const { graphSuite } = await import(join(root, "dist/coverage/mutate/baselines.js"));
-  const { loadModel } = await import(join(root, "dist/coverage/project/load.js"));
-  const { log } = console;
-  for (const name of ["log", "info", "warn", "error", "debug"]) console[name] = () => {};
-  const { model, text } = await loadModel(file, { cwd: process.cwd() });
-  const found = findModel(model.machine, { source: text });
-  const { tests } = graphSuite(planWithSearch(found.model, { routes: found.routes }), "shortest");
-  const taken = new Set(tests.flatMap(({ covers }) => covers).filter((id) => id.startsWith("transition ")));
-  log(tests.length === 0 ? "throws" : taken.size);
-  process.exit(0);
-}
 
 /** Runs a Node.js program, and says how many CPU seconds it has used. */
 function timed(cwd, ...command) {
@@ -39,7 +21,7 @@ function timed(cwd, ...command) {
 function measure(folder, out, file) {
   const command = [join(root, "dist/cli/main.js"), "coverage", file, "--out", out, "--json"];
   const { stdout, stderr, cpu } = timed(folder, ...command);
-  const line = { machine: file, declared: 0, taken: 0, tests: 0, pass: "no", cpu: `- / ${cpu}`, graph: "", note: "" };
+  const line = { machine: file, declared: 0, taken: 0, tests: 0, pass: "no", cpu: `- / ${cpu}`, note: "" };
   let report;
   try {
     report = JSON.parse(stdout);
@@ -49,11 +31,6 @@ function measure(folder, out, file) {
   const { transitions, written, criteria } = report;
   const vitest = join(folder, "node_modules/vitest/vitest.mjs");
   const alone = timed(folder, vitest, "run", resolve(folder, written.path), "--root", folder);
-  const beside = spawnSync(process.execPath, [import.meta.filename, "--graph", file], {
-    cwd: folder,
-    encoding: "utf8",
-    timeout: graphLimitMs,
-  });
   return {
     ...line,
     machine: report.machine,
@@ -62,7 +39,6 @@ function measure(folder, out, file) {
     tests: written.tests,
     pass: written.passed ? "yes" : "no",
     cpu: `${alone.cpu} / ${cpu}`,
-    graph: beside.status === 0 ? beside.stdout.trim() : "does not end",
     note: written.message,
   };
 }
@@ -78,27 +54,22 @@ function ownProject(folder) {
   return project;
 }
 
-if (process.argv[2] === "--graph") await graph(process.argv[3]);
-else {
-  const folder =
-    process.argv[2] === undefined ? ownProject(join(import.meta.dirname, "kinds")) : resolve(process.argv[2]);
-  const files = readdirSync(folder).filter((name) => /\.[cm]?[jt]sx?$/.test(name) && !/\.(test|config)\./.test(name));
-  const out = mkdtempSync(join(folder, "written-"));
-  try {
-    console.log(
-      "| machine | transitions | taken | tests | pass | CPU seconds: tests / all | xstate/graph |\n|---|---|---|---|---|---|---|",
-    );
-    const lines = files.map((file) => {
-      const line = measure(folder, out, file);
-      const { machine, declared, taken, tests, pass, cpu, graph: other, note } = line;
-      console.log(`| ${machine} | ${declared} | ${taken} | ${tests} | ${pass} | ${cpu} | ${other} | ${note}`);
-      return line;
-    });
-    const sum = (name) => lines.reduce((all, line) => all + line[name], 0);
-    const share = sum("taken") / Math.max(sum("declared"), 1);
-    console.log(`\n${sum("taken")} of ${sum("declared")} transitions, ${Math.floor(share * 1000) / 10} %`);
-    if (share < 0.85 || lines.some(({ pass }) => pass === "no")) process.exitCode = 1;
-  } finally {
-    rmSync(out, { recursive: true });
-  }
+const folder =
+  process.argv[2] === undefined ? ownProject(join(import.meta.dirname, "kinds")) : resolve(process.argv[2]);
+const files = readdirSync(folder).filter((name) => /\.[cm]?[jt]sx?$/.test(name) && !/\.(test|config)\./.test(name));
+const out = mkdtempSync(join(folder, "written-"));
+try {
+  console.log("| machine | transitions | taken | tests | pass | CPU seconds: tests / all |\n|---|---|---|---|---|---|");
+  const lines = files.map((file) => {
+    const line = measure(folder, out, file);
+    const { machine, declared, taken, tests, pass, cpu, note } = line;
+    console.log(`| ${machine} | ${declared} | ${taken} | ${tests} | ${pass} | ${cpu} | ${note}`);
+    return line;
+  });
+  const sum = (name) => lines.reduce((all, line) => all + line[name], 0);
+  const share = sum("taken") / Math.max(sum("declared"), 1);
+  console.log(`\n${sum("taken")} of ${sum("declared")} transitions, ${Math.floor(share * 1000) / 10} %`);
+  if (share < 0.85 || lines.some(({ pass }) => pass === "no")) process.exitCode = 1;
+} finally {
+  rmSync(out, { recursive: true });
 }

@@ -4,7 +4,6 @@ import { assign, createMachine, emit as emitEvent, log, type AnyStateMachine } f
 import { describe, expect, it } from "vitest";
 import { caseName } from "#coverage/infer/case-names";
 import { emit } from "#coverage/suite/emit";
-import { inlineNotices } from "#coverage/suite/inline-actions";
 import { defineModel } from "#coverage/engine/define-model";
 import { type AnyModel } from "#coverage/engine/model";
 import { keptTests, readSuite } from "#coverage/suite/suite";
@@ -39,30 +38,17 @@ describe("tags", () => {
   });
 });
 
-describe("inline actions", () => {
-  const calls: string[] = [];
-  const order = (actions: Loose[], entry: Loose[] = [() => calls.push("close")]) =>
-    createMachine({
-      initial: "open",
-      states: { open: { on: { CANCEL: { target: "cancelled", actions } } }, cancelled: { entry } },
-    });
-  const [cancel, logs] = [[() => calls.push("cancel")], [() => console.info("cancelled"), log("x")]];
-
-  it("must not be removed, unless they only log", () => {
-    const text = write(order([...cancel, ...logs]));
-    expect(failures(text, order(cancel))).toEqual([]);
-    expect(failures(text, order([...cancel, ...cancel, ...logs]))).toEqual([]);
-    expect(failures(text, order([]))[0]).toContain("the number of inline actions");
-    expect(failures(text, order(cancel, []))[0]).toContain("the number of inline actions");
-  });
-
-  it("are reported with their places", () => {
-    const states = new Map([["cancelled", "order.ts:9"]]);
-    expect(inlineNotices(planOf(order(cancel)), { "open|CANCEL|0": "CANCEL (order.ts:4)" }, states)).toEqual([
-      expect.stringMatching(/inline actions.*CANCEL \(order.ts:4\); entry of cancelled \(order.ts:9\)/),
-    ]);
-    expect(inlineNotices(planOf(order(logs, [])), {}, states)).toEqual([]);
-  });
+it("a file of 0.10.0 still counts its inline actions, and asserts no calls", () => {
+  const order = (...actions: Loose[]) => createMachine({ on: { CANCEL: { actions } } });
+  const text = `const model = testModel(machine);
+    it("cancels", () => startChartWith({ fields: [] })(model).send("CANCEL", { inline: 1 }));`;
+  expect(
+    failures(
+      text,
+      order(() => fetch("/cancel")),
+    ),
+  ).toEqual([]);
+  expect(failures(text, order())[0]).toContain("the number of inline actions");
 });
 
 describe("the context", () => {

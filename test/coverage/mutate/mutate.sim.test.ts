@@ -1,5 +1,5 @@
 // @module-tag users-xstate
-/** Mutation score. It checks: per operator, beside baselines, survivors listed. */
+/** Mutation score. It checks: per operator, survivors listed. */
 import { createMachine, setup } from "xstate";
 import { describe, expect, it } from "vitest";
 import { defineModel, type Model } from "#coverage/coverage";
@@ -118,7 +118,7 @@ describe("the score", () => {
   it("counts killed mutants per operator, and lists each survivor", () => {
     for (const model of [doorModel, loaderModel, defineModel(echo)]) {
       const plan = planWithSearch(model as typeof doorModel);
-      const found = mutate(model as typeof doorModel, plan, { baselines: false });
+      const found = mutate(model as typeof doorModel, plan);
       expect(found.killed + found.survivors.length + found.equivalent.length).toBe(found.mutants);
       expect(found.operators.reduce((sum, { killed }) => sum + killed, 0)).toBe(found.killed);
       // What lives, lives because nothing tells it apart.
@@ -129,23 +129,8 @@ describe("the score", () => {
 
   it("falls when the tests are weaker, and knows that the survivors differ", () => {
     const weak = planWithSearch(doorModel, { cover: ["states"] });
-    const found = mutate(doorModel, weak, { baselines: false });
-    expect(found.score).toBeLessThan(mutate(doorModel, planWithSearch(doorModel), { baselines: false }).score);
+    const found = mutate(doorModel, weak);
+    expect(found.score).toBeLessThan(mutate(doorModel, planWithSearch(doorModel)).score);
     expect(found.survivors.some(({ isLike }) => !isLike)).toBe(true);
-  });
-
-  it("stands beside xstate/graph and random walks of as many steps", () => {
-    const plan = planWithSearch(doorModel);
-    const { suites } = mutate(doorModel, plan, { seed: 3 });
-    expect(suites.map(({ name }) => name)).toEqual([
-      "plan",
-      "xstate/graph shortest paths",
-      "xstate/graph simple paths",
-      "random walks, seed 3",
-    ]);
-    const [own, shortest, , random] = suites;
-    expect(random?.steps).toBe(own?.steps);
-    expect(shortest?.tests).toBeGreaterThan(0);
-    for (const suite of suites.slice(1)) expect(suite.score).toBeLessThan(own?.score ?? 0);
   });
 });

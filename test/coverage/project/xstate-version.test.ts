@@ -7,7 +7,6 @@ import { readChart } from "#coverage/engine/chart";
 import { defineModel } from "#coverage/coverage";
 import { mutate } from "#coverage/mutate/mutate";
 import { planWithSearch } from "#coverage/check/plan-tests";
-import { baselineSuites } from "#coverage/mutate/baselines";
 import { Stepper } from "#coverage/engine/world";
 
 /** Makes a machine with every kind of built-in action. Its own actions and actors append to `calls`. */
@@ -102,12 +101,11 @@ describe.each([
   });
 });
 
-it("kills the same mutants, and builds the same baselines, with XState 5.13", () => {
+it("kills the same mutants with XState 5.13", () => {
   const [before, now] = [old, newest].map((xstate) => {
     const model = defineModel(makeShop(xstate), { abstract: [] });
-    const plan = planWithSearch(model);
-    return { baselines: baselineSuites(plan).map(({ tests, note }) => [tests.length, note]), ...mutate(model, plan) };
+    return mutate(model, planWithSearch(model));
   });
-  expect(now?.baselines[0]).toEqual([2, ""]);
+  expect(now?.killed).toBeGreaterThan(0);
   expect(before).toEqual(now);
 });

@@ -2,17 +2,19 @@
  * Rewrites a function so that it reports the operands of its comparisons, as coverage-guided fuzzers do. The rewritten copy gets the
  * variables of the original's closure from V8's inspector, so the user's files need no loader hook.
  */
-import { closureOf } from "../engine/closures.ts";
+import { closureOf, localsOf } from "./closures.ts";
+import { type Probe, type ProbeHooks, probesOf } from "./probes.ts";
 import {
   bare,
   childrenOf,
+  type FunctionSyntax,
   nameOf,
   namesAlong,
   nodesIn,
   parseFunction,
   readable,
   type Syntax,
-} from "../engine/syntax.ts";
+} from "./syntax.ts";
 
 /**
  * How the truthiness of a value is used:
@@ -42,20 +44,39 @@ export interface Hooks {
   subject: unknown;
 }
 
-export interface Instrumented {
-  readonly run: AnyFunction;
+/** The further callbacks of a function that is rewritten for a dry run, where nothing is asynchronous. */
+export interface DryHooks extends ProbeHooks {
+  /** Runs the body of an async function. */
+  settle(body: () => unknown): unknown;
+  awaited(value: unknown): unknown;
+}
+
+/** `probed` code also calls `ProbeHooks`, and `dry` code `DryHooks`. */
+type Mode = "traced" | "probed" | "dry";
+
+export interface Rewritten {
+  readonly code: string;
   /** The operands of `&&` and `||`, and the tests of `if`, `?:` and `case`. */
   readonly arms: readonly string[];
   /** The conditions that choose between two results. Those that only check the event's type or assert something are left out. */
   readonly branches: readonly string[];
   /** Every site that reports, except for the checks of the event's type. */
   readonly sites: ReadonlySet<string>;
+  /** The sites that look a key up in a literal, or in a variable from outside the function. */
+  readonly tables: ReadonlyMap<string, Syntax>;
+  /** Whether the function tests, compares, computes or looks up anything. */
+  readonly hasChoices: boolean;
+  readonly probes: readonly Probe[];
+}
+
+export interface Instrumented extends Rewritten {
+  readonly run: AnyFunction;
 }
 
 type AnyFunction = (...args: unknown[]) => unknown;
 type Of<Type extends Syntax["type"]> = Extract<Syntax, { type: Type }>;
 
-const hooksName = "$quorate";
+export const hooksName = "$quorate";
 const maxSourceLength = 20_000;
 const comparisons = new Set(["==", "!=", "===", "!==", "<", "<=", ">", ">=", "in", "instanceof"]);
 const arithmetic = new Set(["+", "-", "*", "/", "%"]);
@@ -67,6 +88,10 @@ const isComparison = (node: Syntax): boolean =>
   (node.type === "BinaryExpression" && comparisons.has(node.operator)) ||
   (node.type === "UnaryExpression" && node.operator === "!");
 const isConstant = ({ type }: Syntax): boolean => /^(Literal|TemplateLiteral|(Array|Object)Expression)$/.test(type);
+const isLiteralTable = (node: Syntax): boolean =>
+  /^(Array|Object)Expression$/.test(node.type) &&
+  childrenOf(node).length > 0 &&
+  childrenOf(node).every(({ type }) => type !== "SpreadElement");
 const isEventType = (node: Syntax): boolean => namesAlong(node).slice(-2).join() === "event,type";
 const throws = (node: Syntax): boolean =>
   node.type === "ThrowStatement" || (node.type === "BlockStatement" && node.body.some(throws));
@@ -84,13 +109,27 @@ class Rewriter {
   readonly arms = new Set<string>();
   readonly branches = new Set<string>();
   readonly sites = new Set<string>();
+  readonly probes: readonly Probe[];
+  readonly tables = new Map<string, Syntax>();
+  hasChoices = false;
   readonly #source: string;
+  readonly #isDry: boolean;
+  /** The function's own variables, but for those that hold a literal. */
+  readonly #locals: ReadonlySet<string | undefined>;
   /** The bodies of the callbacks of `filter` and its like. */
   readonly #predicates = new Set<Syntax>();
   #isAsserting = false;
 
-  constructor(source: string) {
-    this.#source = source;
+  constructor({ tree, text }: FunctionSyntax, mode: Mode) {
+    this.#source = text;
+    const isTable = (node: Syntax): boolean =>
+      node.type === "VariableDeclarator" &&
+      node.id.type === "Identifier" &&
+      !!node.init &&
+      isLiteralTable(bare(node.init));
+    this.#locals = localsOf(nodesIn(tree).filter((node) => !isTable(node)));
+    this.#isDry = mode === "dry";
+    this.probes = mode === "traced" ? [] : probesOf(tree);
   }
 
   code(node: Syntax): string {
@@ -100,6 +139,13 @@ class Rewriter {
   }
 
   #value(node: Syntax): string {
+    const at = this.#indexOf(node, ["test", "limit", "value"]);
+    return at < 0 ? this.#hooked(node) : ` ${hooksName}.probe(${at}, ${this.#hooked(node)})`;
+  }
+
+  #hooked(node: Syntax): string {
+    if (node.type === "AwaitExpression" && this.#isDry) return ` ${hooksName}.awaited(${this.code(node.argument)})`;
+    if (node.type === "MetaProperty" && node.meta.name === "import" && this.#isDry) return " __import_meta__";
     if (node.type === "BinaryExpression") return this.#binary(node);
     if (node.type === "CallExpression") return this.#call(node);
     if (node.type === "MemberExpression") return this.#member(node);
@@ -145,7 +191,7 @@ class Rewriter {
     // In `items || []`, the operator supplies a default value and is not a condition.
     const isDefault = isConstant(node.right);
     const join = (part: Syntax): string => {
-      if (isLogical(part)) return `${join(part.left)} ${part.operator} ${join(part.right)}`;
+      if (isLogical(part)) return `${join(part.left)} ${part.operator} ${this.#entered(join(part.right), part.right)}`;
       if (isDefault && part === node.right) return this.code(part);
       if (!isDefault && !isLogical(bare(part))) this.arms.add(this.#text(part));
       return this.#test(part, isDefault ? "default" : "arm", isTest || part !== all.at(-1));
@@ -176,6 +222,7 @@ class Rewriter {
 
   #member(node: Of<"MemberExpression">): string {
     const object = this.code(node.object);
+    if (node.computed) this.#noteTable(node, node.object);
     if (node.computed) return this.#hook("index", this.#text(node), object, isOptional(node), this.code(node.property));
     return `${object} ${isOptional(node) ? "?." : "."}${this.#raw(node.property)}`;
   }
@@ -187,6 +234,7 @@ class Rewriter {
     if (predicates.has(names.at(-1) ?? "") && first?.type === "ArrowFunctionExpression" && first.expression)
       this.#predicates.add(first.body);
     const site = this.#text(node);
+    if (callee.type === "MemberExpression" && names.at(-1) === "get") this.#noteTable(node, callee.object);
     if (/^Math,(min|max)$/.test(names.join()) && args.length === 2) this.branches.add(firstWins(site));
     const wasAsserting = this.#isAsserting;
     // A call whose first argument is a condition is usually an assertion. A bundler may have renamed the function.
@@ -199,9 +247,17 @@ class Rewriter {
     return this.#hook("call", site, this.code(callee.object), method, isOptional(node), list);
   }
 
+  #noteTable(lookup: Syntax, table: Syntax): void {
+    const root = bare(table);
+    if (root.type === "MemberExpression") return this.#noteTable(lookup, root.object);
+    if (root.type === "Identifier" ? !this.#locals.has(root.name) : isLiteralTable(root))
+      this.tables.set(this.#text(lookup), lookup);
+  }
+
   /** The leading space keeps the call apart from a keyword, as in `return(a)<b`. */
   #hook(name: keyof Hooks, site: string, ...args: readonly (string | boolean)[]): string {
     this.sites.add(site);
+    this.hasChoices ||= name !== "call" && name !== "spread";
     return ` ${hooksName}.${name}(${JSON.stringify(site)}, ${args.join(", ")})`;
   }
 
@@ -212,10 +268,29 @@ class Rewriter {
     for (const child of childrenOf(node)) {
       // The key and the value of a shorthand property are the same text.
       if (child.start < at) continue;
-      made += this.#source.slice(at, child.start) + (child === special ? code : this.code(child));
+      const gap = this.#source.slice(at, child.start);
+      const inner = child === special ? code : this.code(child);
+      made += (this.#isDry ? withoutAsync(gap, node) : gap) + this.#entered(inner, child, node);
       at = child.end;
     }
     return made + this.#source.slice(at, node.end);
+  }
+
+  /** Makes the code of `node` report that it begins, and run at once if it is an async body. */
+  #entered(code: string, node: Syntax, parent?: Syntax): string {
+    const at = this.#indexOf(node, ["statement", "branch"]);
+    const enter = `${hooksName}.enter(${at})`;
+    const isStatement = /(Statement|Declaration)$/.test(node.type);
+    const isSkippable = node.type === "ExpressionStatement";
+    const statement = isSkippable ? `if (${enter}) ${code}` : `${enter}; ${code}`;
+    const isListed = parent?.type === "BlockStatement" || parent?.type === "SwitchCase";
+    const made = at < 0 ? code : !isStatement ? `(${enter}, ${code})` : isListed ? `;${statement};` : `{${statement}}`;
+    const isAsync = this.#isDry && parent !== undefined && "params" in parent && parent.async && parent.body === node;
+    return isAsync ? `{ return ${hooksName}.settle(() => ${made}); }` : made;
+  }
+
+  #indexOf(node: Syntax, kinds: readonly Probe["kind"][]): number {
+    return this.probes.findIndex((probe) => probe.node === node && kinds.includes(probe.kind));
   }
 
   #raw({ start, end }: Syntax): string {
@@ -225,6 +300,12 @@ class Rewriter {
   #text(node: Syntax): string {
     return readable(this.#raw(node));
   }
+}
+
+/** Removes `async` and the `await` of a loop from the text between the children of `node`. */
+function withoutAsync(gap: string, node: Syntax): string {
+  const own = node.type === "Property" && node.method ? node.value : node;
+  return ("async" in own && own.async) || ("await" in own && own.await) ? gap.replace(/\b(async|await)\b/, "") : gap;
 }
 
 /** Returns the child that has to remain a reference, such as the left side of an assignment. */
@@ -237,25 +318,37 @@ function targetOf(node: Syntax): Syntax | undefined {
   return node.type === "TaggedTemplateExpression" ? node.tag : undefined;
 }
 
-/** Returns an instrumented copy of a function, or null if the function is native, very long, or cannot be rewritten. */
-export function instrument(original: AnyFunction, hooks: Hooks): Instrumented | null {
+/** Returns null if the function is native, very long, or cannot be rewritten. */
+export function rewrite(original: AnyFunction, mode: Mode): Rewritten | null {
+  const isDry = mode === "dry";
   const source = Function.prototype.toString.call(original);
   const parsed = source.length > maxSourceLength || source.includes(hooksName) ? null : parseFunction(original);
-  if (parsed === null || parsed.tree.async || parsed.tree.generator) return null;
+  if (parsed === null) return null;
   const { tree, text } = parsed;
-  const rewriter = new Rewriter(text);
+  const isOutOfReach = (node: Syntax): boolean =>
+    node.type === "PrivateIdentifier" || (isDry && "params" in node && node.async && node.generator);
+  if ((tree.async && !isDry) || tree.generator || nodesIn(tree).some(isOutOfReach)) return null;
+  const rewriter = new Rewriter(parsed, mode);
   const code = `${text === source ? "" : "function "}${rewriter.code(tree)}`;
-  const nodes = nodesIn(tree);
-  if (nodes.some(({ type }) => type === "PrivateIdentifier")) return null;
-  const variables = closureOf(
-    original,
-    new Set(nodes.flatMap((node) => (node.type === "Identifier" ? node.name : []))),
-  );
+  const { arms, branches, sites, tables, probes } = rewriter;
+  const hasChoices = rewriter.hasChoices || tables.size > 0;
+  return { code, arms: [...arms], branches: [...branches], sites, tables, probes, hasChoices };
+}
+
+/** Returns a copy of a function that has the variables of the original, or null if there can be none. */
+export function instrument(original: AnyFunction, hooks: Hooks, isProbed = false): Instrumented | null {
+  const rewritten = rewrite(original, isProbed ? "probed" : "traced");
+  if (rewritten === null) return null;
+  const names = nodesIn(parseFunction(original)?.tree).flatMap((node) => (node.type === "Identifier" ? node.name : []));
+  const variables = closureOf(original, new Set(names));
   try {
     // oxlint-disable-next-line typescript/no-implied-eval -- the code is the user's own function, which this process runs anyway
-    const make = new Function(hooksName, ...variables.keys(), `"use strict"; return (${code});`) as AnyFunction;
-    const { arms, branches, sites } = rewriter;
-    return { run: make(hooks, ...variables.values()) as AnyFunction, arms: [...arms], branches: [...branches], sites };
+    const make = new Function(
+      hooksName,
+      ...variables.keys(),
+      `"use strict"; return (${rewritten.code});`,
+    ) as AnyFunction;
+    return { ...rewritten, run: make(hooks, ...variables.values()) as AnyFunction };
   } catch {
     // The function uses `super` or `import.meta`, which are valid only where it was written.
     return null;

@@ -1,0 +1,58 @@
+/** Asks V8's inspector for the script that declares a function. */
+import { Session } from "node:inspector";
+import { scriptIdOf } from "./closures.ts";
+
+export interface Script {
+  readonly isOfLibrary: boolean;
+  /** The text that runs, which a compiler may have written. It is empty for a library. */
+  readonly text: string;
+}
+
+const urls = new Map<string | undefined, string>();
+const scripts = new Map<string | undefined, Script>();
+
+function withDebugger(work: (session: Session) => void): void {
+  const session = new Session();
+  session.connect();
+  session.on("Debugger.scriptParsed", ({ params }) => urls.set(params.scriptId, params.url));
+  // Enabling the debugger lists all scripts, which takes about 50 ms.
+  session.post("Debugger.enable");
+  work(session);
+  session.disconnect();
+}
+
+const isLibrary = (id: string | undefined): boolean => /^node:|[\\/]node_modules[\\/]/.test(urls.get(id) ?? "");
+
+export function scriptOf(run: object): Script {
+  const scriptId = scriptIdOf(run);
+  const known = scripts.get(scriptId);
+  if (known !== undefined) return known;
+  let text = "";
+  if (scriptId !== undefined && !isLibrary(scriptId))
+    withDebugger((session) =>
+      session.post("Debugger.getScriptSource", { scriptId }, (_, found) => {
+        if (!isLibrary(scriptId)) text = found?.scriptSource ?? "";
+      }),
+    );
+  const script = { isOfLibrary: isLibrary(scriptId), text };
+  scripts.set(scriptId, script);
+  return script;
+}
+
+/** Whether a package or Node.js declares `helper`, in another file than that of its `caller`. */
+export function isOfLibrary(helper: object, caller: object): boolean {
+  const id = scriptIdOf(helper);
+  if (id === scriptIdOf(caller)) return false;
+  if (!urls.has(id)) withDebugger(() => urls.has(id) || urls.set(id, ""));
+  return isLibrary(id);
+}
+
+const word = (name: string): string => String.raw`(?<![\w$])${name.replaceAll("$", "\\$&")}(?![\w$])`;
+
+/** Whether a script imports `name` in braces. Only a module that no compiler has changed does. */
+export const importsByName = ({ text }: Script, name: string): boolean =>
+  new RegExp(String.raw`\bimport\b[^"'{;]*\{[^}]*${word(name)}`).test(text);
+
+/** @param keywords a pattern for the words that may declare the name */
+export const declares = ({ text }: Script, name: string, keywords: string): boolean =>
+  new RegExp(String.raw`\b(${keywords})\s+([\w$]+\s*(=[^,;\n]*)?,\s*)*${word(name)}`).test(text);

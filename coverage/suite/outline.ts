@@ -1,0 +1,131 @@
+/**
+ * Hashes code without its layout, its logging and the names of its variables. A variable of the function or of its file
+ * counts as its declaration. The hashed words are a stored format.
+ */
+import { compiledImport } from "../engine/closures.ts";
+import { isLogging } from "../engine/probes.ts";
+import { type Script, scriptOf } from "../engine/scripts.ts";
+import { bare, childrenOf, nameOf, nodesIn, parseFile, parseFunction, type Syntax } from "../engine/syntax.ts";
+import { shortHash } from "../engine/values.ts";
+
+/** Lists the nodes around a range, beginning with the outermost. */
+function around(root: Syntax | null, start: number, end: number): Syntax[] {
+  if (root === null) return [];
+  const child = childrenOf(root).find((one) => one.start <= start && end <= one.end);
+  return [root, ...around(child ?? null, start, end)];
+}
+
+const trees = new WeakMap<Script, Syntax | null>();
+
+/** Lists the nodes of a function's script that contain it. */
+function scopesOf(run: object): Syntax[] {
+  const script = scriptOf(run);
+  if (!trees.has(script)) trees.set(script, parseFile(script.text));
+  const source = Function.prototype.toString.call(run);
+  const start = script.text.indexOf(source);
+  const end = start + source.length;
+  return around(trees.get(script) ?? null, start, end).filter((node) => node.start < start || node.end > end);
+}
+
+/** Returns the keys that lead to a variable of a pattern, with the defaults on the way. */
+function placeIn(pattern: Syntax | null | undefined, name: string): (string | Syntax)[] | undefined {
+  if (pattern === null || pattern === undefined) return undefined;
+  if (pattern.type === "Identifier") return pattern.name === name ? [] : undefined;
+  if (pattern.type === "AssignmentPattern") return placeIn(pattern.left, name)?.concat(pattern.right);
+  if (pattern.type === "RestElement") return placeIn(pattern.argument, name)?.concat("...");
+  if (pattern.type === "Property") return placeIn(pattern.value, name)?.concat(nameOf(pattern.key) ?? pattern.key);
+  const parts =
+    pattern.type === "ArrayPattern" ? pattern.elements : pattern.type === "ObjectPattern" ? pattern.properties : [];
+  const at = parts.findIndex((part) => placeIn(part, name) !== undefined);
+  return placeIn(parts[at], name)?.concat(pattern.type === "ArrayPattern" ? String(at) : []);
+}
+
+/** Describes how a scope declares a variable, if it does. */
+function declarationIn(scope: Syntax, name: string): (string | Syntax)[] | undefined {
+  if (scope.type === "CatchClause") return placeIn(scope.param, name)?.concat("caught");
+  if ("params" in scope) {
+    const at = scope.params.findIndex((one) => placeIn(one, name) !== undefined);
+    return placeIn(scope.params[at], name)?.concat(`parameter ${at}`);
+  }
+  for (const node of childrenOf(scope)) {
+    if (/^(Function|Class)Declaration$/.test(node.type) && nameOf((node as { id: Syntax }).id) === name) return [node];
+    for (const { id, init } of node.type === "VariableDeclaration" ? node.declarations : []) {
+      const place = placeIn(id, name);
+      if (place !== undefined) return [...place, init ?? ("right" in scope ? scope.right : "unset")];
+    }
+  }
+  return undefined;
+}
+
+const isChart = (node: Syntax): boolean => nodesIn(node).some((one) => nameOf(one) === "createMachine");
+
+class Outline {
+  /** The variables of this scope and of those inside it count as equal. */
+  readonly #looseFrom: number;
+  readonly #variables = new Map<Syntax, Map<string, string>>();
+
+  constructor(looseFrom: number) {
+    this.#looseFrom = looseFrom;
+  }
+
+  of(node: Syntax, scopes: readonly Syntax[]): string {
+    // A compiler calls an import as `(0, module.name)`, and writes `void 0`.
+    const isWrapped =
+      node.type === "ParenthesizedExpression" ||
+      (nameOf(childrenOf(node)[0]) === "0" && node.type === "SequenceExpression");
+    if (isWrapped) return this.of(childrenOf(node).at(-1) as Syntax, scopes);
+    const inner = (child: Syntax): string => this.of(child, [...scopes, node]);
+    if (node.type === "Identifier") return this.#variable(node.name, scopes);
+    if (node.type === "UnaryExpression" && node.operator === "void" && nameOf(node.argument) === "0")
+      return "undefined";
+    if (node.type === "MemberExpression" && compiledImport.test(nameOf(node.object) ?? ""))
+      return `${nameOf(node.property)}`;
+    if (node.type === "Literal") return `${typeof node.value} ${String(node.value)}`;
+    if (node.type === "TemplateElement") return node.value.cooked ?? "";
+    if (node.type === "Property" && !node.computed) return `${nameOf(node.key)}:${inner(node.value)}`;
+    if (node.type === "MemberExpression" && !node.computed)
+      return `${inner(node.object)}${node.optional ? "?." : "."}${nameOf(node.property)}`;
+    // A variable counts where it is used, and a declaration only by what it runs.
+    const children =
+      "params" in node ? [node.body] : node.type === "VariableDeclarator" ? [node.init ?? []].flat() : childrenOf(node);
+    const parts = children.filter((one) => !one.type.endsWith("Statement") || !isLogging(one)).map(inner);
+    if (node.type === "BlockStatement" && parts.length === 1) return parts.join();
+    const kind = "operator" in node ? node.operator : "params" in node ? `${node.async} function` : node.type;
+    return `${kind}(${parts.join()})`;
+  }
+
+  #variable(name: string, scopes: readonly Syntax[]): string {
+    const at = scopes.findLastIndex((scope) => declarationIn(scope, name) !== undefined);
+    const scope = scopes[at];
+    if (scope === undefined) return name;
+    const [only, ...more] = declarationIn(scope, name) ?? [];
+    if (typeof only === "object" && bare(only).type === "Literal" && more.length === 0) return this.of(only, []);
+    if (at >= this.#looseFrom) return "";
+    const known = this.#variables.get(scope) ?? new Map<string, string>();
+    this.#variables.set(scope, known);
+    if (!known.has(name)) {
+      // The first entry ends a recursion.
+      known.set(name, "itself");
+      const outer = scopes.slice(0, at + 1);
+      const nesting = "params" in scope ? outer.filter((one) => "params" in one).length : "";
+      const words = declarationIn(scope, name)?.map((one) =>
+        typeof one === "string" ? one : isChart(one) ? "a chart" : this.of(one, outer),
+      );
+      known.set(name, shortHash(`${nesting} ${words?.join()}`));
+    }
+    return known.get(name) ?? "";
+  }
+}
+
+/**
+ * @param node a part of `run`. The default is the whole function.
+ * @param isLoose whether the function's own variables count as equal
+ */
+export function hashOfCode(run: object, node?: Syntax, isLoose = false): string {
+  const tree = parseFunction(run)?.tree;
+  if (tree === undefined) return "";
+  const own = around(tree, (node ?? tree).start, (node ?? tree).end);
+  const outer = scopesOf(run);
+  const scopes = [...outer, ...own.slice(0, own.indexOf(node ?? tree))];
+  return shortHash(new Outline(isLoose ? outer.length : Infinity).of(node ?? tree, scopes));
+}

@@ -1,0 +1,245 @@
+/** A test file has fingerprints of the code that its tests do not check, by which `--check` notices an edit of it. */
+import { isBuiltInAction, isBuiltInGuard } from "#common/xstate-internals";
+import { type Chart, guardName, nodesBelow, originalOf, pathOf, readChart } from "../engine/chart.ts";
+import { dryFunctionsOf } from "../engine/dry-run.ts";
+import { stored } from "../engine/freeze.ts";
+import { type AnyFunction, builtinOf, partsOfGuard } from "../engine/functions.ts";
+import type { AnyModel } from "../engine/model.ts";
+import { printable } from "../engine/printable.ts";
+import { isLogging, type Probe } from "../engine/probes.ts";
+import { Proofs } from "../engine/proofs.ts";
+import { scriptOf } from "../engine/scripts.ts";
+import { Secrets } from "../engine/secrets.ts";
+import { parseFunction, readable } from "../engine/syntax.ts";
+import { quoted, shortHash } from "../engine/values.ts";
+import { type Step, Stepper } from "../engine/world.ts";
+import type { PlanTest } from "../plan/plan.ts";
+import { repeat } from "../run/run.ts";
+import { hashOfCode } from "./outline.ts";
+import { type Probed, Prober } from "./prober.ts";
+import { listedName } from "./untested.ts";
+
+interface Part {
+  /** Such as `the actor fetchUser`. */
+  readonly name: string;
+  readonly hash: string;
+  /** The pieces of code that are meant, unless it is all of it. */
+  readonly codes?: readonly string[];
+}
+
+export interface Unchecked {
+  /** The fingerprint of all the machine's functions, and of what else is listed. */
+  readonly hash: string;
+  readonly parts: readonly Part[];
+}
+
+const heading = "// Fingerprints of the code that no test checks:";
+const usesName = "the use of a guard that never refuses, or of an action without a result";
+const maxShown = { characters: 40, codes: 3, parts: 12 };
+
+const hashOf = (words: readonly string[]): string => shortHash(words.toSorted().join()).slice(-5);
+
+/** Takes each step once, however many tests begin with it. */
+function stepsOf(stepper: Stepper, tests: readonly PlanTest[]): Step[] {
+  const steps = new Map<string, Step>();
+  for (const test of tests) {
+    let path = test.start;
+    let step = steps.get(path) ?? stepper.start(test.input, test.start);
+    steps.set(path, step);
+    for (const planned of test.steps) {
+      if (step.error !== null) break;
+      path += `\n${planned.label}`;
+      step = steps.get(path) ?? repeat(stepper, step.world, planned);
+      steps.set(path, step);
+    }
+  }
+  return [...steps.values()];
+}
+
+function actorsOf({ machine, actors }: Chart): Part[] {
+  const inline = nodesBelow(machine.root).flatMap((node) =>
+    [node.config.invoke ?? []].flat().map(({ src }, at) => [actors.get(node.invoke[at]?.id ?? ""), src] as const),
+  );
+  return [...Object.entries(machine.implementations.actors), ...inline].flatMap(([name, logic]) => {
+    const run = (logic as { config?: object } | undefined)?.config ?? {};
+    if (isLogging(parseFunction(run)?.tree.body) || scriptOf(run).isOfLibrary) return [];
+    return { name: `the actor ${name}`, hash: hashOf([hashOfCode(run)]) };
+  });
+}
+
+function stubbedGuard(chart: Chart, stub: string): Part[] {
+  const transition = chart.byId.get(stub);
+  const name =
+    transition === undefined ? stub.replace(/^check\((.*)\)$/s, "$1") : `of ${listedName(chart, transition)}`;
+  const functions = partsOfGuard(transition === undefined ? name : chart.guardOf(stub), chart.machine).filter(
+    isOwnGuard,
+  );
+  return functions.length === 0
+    ? []
+    : [{ name: `the guard ${name}`, hash: hashOf(functions.map((one) => hashOfCode(one))) }];
+}
+
+const isOwnGuard = (one: unknown): one is AnyFunction => typeof one === "function" && !isBuiltInGuard(one);
+
+/** The code of these transitions has fingerprints of its own, so only their names, targets and constants count here. */
+function untakenOf(chart: Chart, steps: readonly Step[]): Part[] {
+  const taken = new Set(steps.flatMap((step) => step.taken));
+  const proofs = new Proofs(chart);
+  const wordOf = (action: unknown): string => {
+    const fields = Object.entries(builtinOf(action, chart.machine)?.assignment ?? {});
+    const constants = fields.map(([name, one]) => (Object(one) === one ? name : `${name}=${String(one)}`));
+    return [guardName(action), ...constants].join();
+  };
+  return chart.transitions
+    .filter((one) => !taken.has(one.id) && proofs.neverTaken(one) === undefined)
+    .map((one) => {
+      const { actions, target = [], source } = one.definition;
+      const all = [...source.exit, ...actions, ...target.flatMap(nodesBelow).flatMap((node) => node.entry)];
+      const name = listedName(chart, one);
+      return { name: `the transition ${name}`, hash: hashOf([name, String(one.guarded), all.map(wordOf).join()]) };
+    });
+}
+
+/** The tests cannot miss a guard that has never refused, or an action whose only work is a side effect. */
+function usesOf(chart: Chart, steps: readonly Step[], isIdle: (action: string) => boolean): Part[] {
+  const results = steps.flatMap(({ outcomes }) => outcomes).filter(({ condition }) => condition === "");
+  const refused = new Set(results.filter(({ value }) => !value).map(({ transition }) => transition));
+  const guards = chart.transitions.filter(({ id, guarded }) => guarded && !refused.has(id));
+  const actions = placesOf(chart).flatMap(({ actions: all }) => all.map(guardName).filter(isIdle));
+  const words = [...guards.map(({ event }) => event.replace(/^(xstate\.\w+).*/s, "$1")), ...actions];
+  return words.length === 0 ? [] : [{ name: usesName, hash: hashOf(words) }];
+}
+
+function placesOf(chart: Chart): { readonly actions: readonly unknown[]; readonly place: string }[] {
+  return [
+    ...nodesBelow(originalOf(chart).root).flatMap((node) => [
+      { actions: node.entry, place: `on entry of ${pathOf(node) || "(root)"}` },
+      { actions: node.exit, place: `on exit of ${pathOf(node) || "(root)"}` },
+    ]),
+    ...chart.transitions.map((one) => ({ actions: one.definition.actions, place: `of ${listedName(chart, one)}` })),
+  ];
+}
+
+/** Lists the functions of a chart by the name of their guard, action or other place. */
+function functionsOf(chart: Chart, prober: Prober): Map<string, readonly Probed[]> {
+  const machine = originalOf(chart);
+  const all = new Map<string, readonly Probed[]>();
+  const add = (name: string, functions: readonly Probed[]): unknown =>
+    all.set(name, [...new Map([...(all.get(name) ?? []), ...functions].map((one) => [one.original, one])).values()]);
+  const addGuard = (name: string, guard: unknown): unknown => {
+    return add(`guard ${name}`, prober.withHelpers(partsOfGuard(guard, machine).filter(isOwnGuard)));
+  };
+  for (const one of chart.transitions.filter(({ guarded }) => guarded))
+    addGuard(guardName(chart.guardOf(one.id)) || `of ${listedName(chart, one)}`, chart.guardOf(one.id));
+  const plain = new Map(prober.met);
+  for (const { actions, place } of placesOf(chart))
+    for (const action of actions) {
+      const run = builtinOf(action, machine);
+      if (run !== undefined && !isBuiltInAction(run)) plain.set(run, guardName(action) || place);
+    }
+  for (const [run, name] of plain) add(`action ${name}`, dryFunctionsOf(run));
+  for (const [owner, functions] of prober.owners) {
+    const transition = chart.byId.get(owner.replace("action of ", ""));
+    add(transition === undefined ? owner : `action of ${listedName(chart, transition)}`, prober.withHelpers(functions));
+  }
+  return all;
+}
+
+function partOf(name: string, functions: readonly Probed[], prober: Prober): Part[] {
+  const found = functions.flatMap(({ original, probes }) => {
+    const isInside = (one: Probe, other: Probe): boolean =>
+      probes.indexOf(other) < probes.indexOf(one) &&
+      other.node.start <= one.node.start &&
+      one.node.end <= other.node.end;
+    const unrun = probes.filter((one) => !prober.hasRun(one));
+    const open = probes.filter((one) => !prober.isChecked(one) && !unrun.some((other) => isInside(one, other)));
+    return open.map((one) => ({
+      // Code that runs keeps its fingerprint when it moves into a helper.
+      hash: `${"operator" in one.parent ? one.parent.operator : ""} ${hashOfCode(original, one.node, prober.hasRun(one))}`,
+      code: open.some((other) => isInside(one, other))
+        ? []
+        : readable(parseFunction(original)?.text.slice(one.node.start, one.node.end) ?? ""),
+    }));
+  });
+  if (found.length === 0) return [];
+  const codes = [...new Set(found.flatMap(({ code }) => code))];
+  return [{ name: `a part of the ${name}`, hash: hashOf([...new Set(found.map(({ hash }) => hash))]), codes }];
+}
+
+const known = new WeakMap<object, Unchecked>();
+
+export function uncheckedOf(model: AnyModel, tests: readonly PlanTest[]): Unchecked {
+  if (!known.has(tests)) known.set(tests, findUnchecked(model, tests));
+  return known.get(tests) as Unchecked;
+}
+
+function findUnchecked(model: AnyModel, tests: readonly PlanTest[]): Unchecked {
+  const secrets = Secrets.inData();
+  stored.keys.clear();
+  const plain = readChart(model.machine);
+  const steps = stepsOf(new Stepper(plain, model), tests);
+  const keys = [...stored.keys].filter((key) => !secrets.areIn(key));
+  const chart = readChart(model.machine);
+  const stepper = new Stepper(chart, model);
+  const prober = new Prober(chart);
+  stepsOf(stepper, tests);
+  const functions = functionsOf(plain, prober);
+  const hasIdleStatement = (owner: string): boolean =>
+    (functions.get(owner) ?? []).some(({ probes }) =>
+      probes.some((one) => one.kind === "statement" && !prober.isChecked(one)),
+    );
+  const stubs = new Set(tests.flatMap((test) => test.steps.flatMap(({ guards = {} }) => Object.keys(guards))));
+  const wholes = [
+    ...actorsOf(plain),
+    ...[...stubs].flatMap((stub) => stubbedGuard(plain, stub)),
+    ...keys.map((key) => ({
+      name: key.replace(/^(\w+) (.*)/s, (_, kind: string, own: string) => `the key ${quoted(own)} of ${kind}Storage`),
+      hash: hashOf([key]),
+    })),
+    ...untakenOf(plain, steps),
+    ...usesOf(plain, steps, (name) => prober.owners.has(`action ${name}`) && hasIdleStatement(`action ${name}`)),
+  ];
+  const codes = [...functions.values()].map((all) => hashOf(all.map(({ original }) => hashOfCode(original))));
+  return {
+    hash: hashOf([...codes, ...wholes.map(({ hash }) => hash)]),
+    parts: [
+      ...wholes,
+      ...[...functions].flatMap(([name, all]) =>
+        wholes.some((one) => one.name === `the ${name}`) ? [] : partOf(name, all, prober),
+      ),
+    ],
+  };
+}
+
+/** Adds the fingerprints to the comments with which a file begins. The first is that of all code. */
+export function withUnchecked(text: string, { hash, parts }: Unchecked): string {
+  if (parts.length === 0) return text;
+  const words = [heading.slice("// ".length), hash, ...new Set(parts.map((one) => one.hash).sort())].join(" ");
+  const lines = [...words.matchAll(/\S.{0,116}(?= |$)/g)].map(([line]) => `// ${line}\n`);
+  return text.replace(/^(\/\/.*\n)*/, (header) => header + lines.join(""));
+}
+
+export function uncheckedIn(text: string): string[] {
+  return new RegExp(String.raw`^${heading}((?:[\s/]+[\da-f]{5}\b)+)`, "m").exec(text)?.[1]?.match(/\w+/g) ?? [];
+}
+
+/** The report lists the transitions and the guards that lack a test anyway. */
+export function uncheckedNotices({ parts }: Unchecked): string[] {
+  const cut = (code: string): string =>
+    code.length > maxShown.characters ? `${code.slice(0, maxShown.characters)}…` : code;
+  const some = (all: readonly string[], count: number): string[] =>
+    all.length > count + 1 ? [...all.slice(0, count), `${all.length - count} more`] : [...all];
+  const names = parts
+    .filter(({ name }) => !name.startsWith("the transition ") && name !== usesName)
+    .map(
+      ({ name, codes }) =>
+        name +
+        (codes
+          ? `: ${some(
+              codes.map((code) => `\`${cut(code)}\``),
+              maxShown.codes,
+            ).join(", ")}`
+          : ""),
+    );
+  return some(names, maxShown.parts).map((name) => printable(`only --check notices an edit of ${name}`));
+}

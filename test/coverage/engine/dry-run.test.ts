@@ -1,0 +1,132 @@
+/** A dry run lists the calls that the real action makes, and makes none of them. */
+import { runInThisContext } from "node:vm";
+import fc from "fast-check";
+import { expect, it, vi } from "vitest";
+import { dryRun } from "#coverage/engine/dry-run";
+import { anything } from "#coverage/engine/values";
+
+/** Compiles a file of its own, to which `outside` is foreign code. */
+const actionOf = (file: string, outside: object = {}) =>
+  runInThisContext(`({ ${Object.keys(outside).join()} }) => { ${file}; return action; }`)(outside);
+
+const callsOf = (run: () => unknown, context: unknown = {}, event: unknown = {}) =>
+  dryRun({ type: "action", run, context, event, params: undefined }).calls;
+
+const value = fc.constantFrom(
+  "context.n",
+  "event.n",
+  "limit",
+  "'text'",
+  "`${context.name}!`",
+  "context.n * 2 + event.n",
+  "{ id: event.n, ...context.more }",
+  "context.rows.map((row) => row + 1)",
+  "event.note ?? 'none'",
+  "double(event.n)",
+  "table[event.n]",
+  "context.missing?.deep.field",
+);
+const test = fc.constantFrom("context.n > limit", "event.n === 1 || !context.name", "context.rows.includes(event.n)");
+const call = fc.tuple(fc.constantFrom("api.save", "notify"), fc.array(value, { minLength: 1, maxLength: 2 }));
+const { block } = fc.letrec<{ block: string; statement: string }>((tie) => ({
+  block: fc.array(tie("statement"), { minLength: 1, maxLength: 3 }).map((all) => `{ ${all.join("\n")} }`),
+  statement: fc.oneof(
+    { maxDepth: 3 },
+    call.map(([name, args]) => `${name}(${args.join()});`),
+    value.map((one) => `await later(${one});`),
+    test.map((one) => `if (${one}) return;`),
+    fc.tuple(test, value).map(([one, arg]) => `(${one}) && notify(${arg});`),
+    fc.tuple(test, tie("block"), tie("block")).map(([one, yes, no]) => `if (${one}) ${yes} else ${no}`),
+    tie("block").map((body) => `for (const row of context.rows) ${body}`),
+    tie("block").map((body) => `try { await refuse(event.n); } catch ${body}`),
+    tie("block").map((body) => `switch (event.n) { case 0: notify(0); break; default: ${body} }`),
+    tie("block").map((body) => `await ({ async run() ${body} }).run().then(() => notify("then"));`),
+  ),
+}));
+
+it("agrees with the real run of drawn actions", async () => {
+  const small = fc.integer({ min: 0, max: 3 });
+  const contexts = fc.record({ n: small, name: fc.constantFrom("", "a"), rows: fc.array(small, { maxLength: 2 }) });
+  const property = fc.asyncProperty(block, contexts, small, async (body, fields, n) => {
+    const real: unknown[] = [];
+    const spy =
+      (name: string) =>
+      (...args: unknown[]) =>
+        void real.push([name, ...args]);
+    const file = `const limit = 1, table = ["a", "b"], double = (n) => 2 * n;
+      async function later(value) { await null; notify("later", value); }
+      async function refuse(n) { if (n > 1) throw new Error("no"); }
+      const action = async ({ context, event }) => ${body}`;
+    const action = actionOf(file, { api: { save: spy("api.save") }, notify: spy("notify") });
+    const context = { ...fields, more: { at: 1 } };
+    const dry = callsOf(action, context, { n });
+    expect(real).toEqual([]);
+    await action({ context, event: { n } });
+    expect(dry.map(([name, ...args]) => [name.replace("await ", ""), ...args])).toEqual(real);
+  });
+  await fc.assert(property, { numRuns: 60 });
+});
+
+it("reaches no function, instance, getter or proxy, however it gets them", () => {
+  const touch = vi.fn();
+  class Service extends Error {
+    report() {
+      touch();
+    }
+  }
+  const context = {
+    onClose: touch,
+    socket: new (class {
+      close = touch;
+    })(),
+    handlers: new Map([["a", touch]]),
+    list: [{ run: touch }],
+    get lazy() {
+      return touch();
+    },
+    store: new Proxy({}, { get: touch }),
+  };
+  const action = actionOf(
+    `const action = ({ context, event }) => {
+      context.onClose.call(null); context.socket.close(); context.handlers.get("a")(); context.list.forEach(({ run }) => run());
+      Object.values(context.list[0])[0](); context.lazy.go(); context.store.a.b(); event.error.report();
+      globalThis.process.exit(1); eval("1"); new Function("")(); setTimeout(touch, 0);
+    }`,
+    { touch },
+  );
+  expect(callsOf(action, context, { error: new Service("x") })).toContainEqual(["globalThis.process.exit", 1]);
+  expect(touch).not.toHaveBeenCalled();
+});
+
+it("lists what an action writes, and leaves the originals as they are", () => {
+  const context = { user: { name: "a" }, rows: [1], seen: new Set() };
+  const cache = new Map();
+  const action = actionOf(
+    `let count = 0;
+    const action = ({ context }) => {
+      context.user.name = "b"; context.rows.push(2); context.seen.add(3); cache.set("k", 1); count = 5; document.title = "t";
+    }`,
+    { cache },
+  );
+  expect(callsOf(action, context)).toEqual([
+    ["count =", 5],
+    ["document.title =", "t"],
+    ["context.user.name =", "b"],
+    ["context.rows =", [1, 2]],
+    ["context.seen =", new Set([3])],
+    ["cache =", new Map([["k", 1]])],
+  ]);
+  expect([context, cache.size]).toEqual([{ user: { name: "a" }, rows: [1], seen: new Set() }, 0]);
+});
+
+it.each([
+  ["store.getState().reset()", ["store.getState().reset()"]],
+  ["await api.load(1); console.log(2)", [["await api.load", 1]]],
+  ["api.save(Math.max(view.width, 3) * 2)", [["api.save", "<(Math.max(view.width, 3) * 2)>"]]],
+  ["setTimeout(() => go('/'), 5)", [["setTimeout", { calls: [["go", "/"]] }, 5]]],
+  ["store.set((old) => ({ n: old.n }))", [["store.set", { returns: { n: "<arg1.n>" } }]]],
+  ["go(1); context.user.name", [["go", 1], "throws"]],
+  ["while (queue.length) queue.pop()", [anything]],
+])("shows %s", (code, calls) => {
+  expect(callsOf(actionOf(`const action = async ({ context }) => { ${code} }`))).toEqual(calls);
+});
