@@ -238,7 +238,7 @@ export class RingRequests {
 
   /**
    * Starts the silence timer. If the node has sent nothing since the request, it is probed once. If it stays silent,
-   * another node gets the request.
+   * a node that has answered gets the request.
    */
   #armSilenceTimer(
     id: number,
@@ -265,7 +265,8 @@ export class RingRequests {
         this.#armSilenceTimer(id, call, sent, true, sinceMs);
         return;
       }
-      this.#nodes.delete(sent.node);
+      // Another node that has ignored the probe too is no better, and a second attempt would only lengthen its queue.
+      for (const [node, atMs] of this.#nodes) if (atMs <= sinceMs) this.#nodes.delete(node);
       this.#measure(call, false);
       call.hasUnansweredAttempt = true;
       this.#enqueue(id);
