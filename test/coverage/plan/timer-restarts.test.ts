@@ -34,6 +34,7 @@ it.each([
   expect(failures(text, machineOf(config))).toEqual([]);
   expect(await differences(text, config)).toEqual([]);
   expect(await differences(text, edited(config, [part, ""]))).toEqual([
+    ...(config.includes("patience") ? [`changed "move" in a no longer calls after('patience')`] : []),
     `changed the timer of ${ms} ms in a is no longer restarted`,
   ]);
 });
