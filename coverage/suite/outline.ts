@@ -117,15 +117,20 @@ class Outline {
   }
 }
 
+const hashes = new WeakMap<object, string>();
+
 /**
  * @param node a part of `run`. The default is the whole function.
  * @param isLoose whether the function's own variables count as equal
  */
 export function hashOfCode(run: object, node?: Syntax, isLoose = false): string {
+  if (node === undefined && hashes.has(run)) return hashes.get(run) as string;
   const tree = parseFunction(run)?.tree;
   if (tree === undefined) return "";
   const own = around(tree, (node ?? tree).start, (node ?? tree).end);
   const outer = scopesOf(run);
   const scopes = [...outer, ...own.slice(0, own.indexOf(node ?? tree))];
-  return shortHash(new Outline(isLoose ? outer.length : Infinity).of(node ?? tree, scopes));
+  const hash = shortHash(new Outline(isLoose ? outer.length : Infinity).of(node ?? tree, scopes));
+  if (node === undefined) hashes.set(run, hash);
+  return hash;
 }

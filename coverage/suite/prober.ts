@@ -14,6 +14,7 @@ import type { Probe, ProbeHooks } from "../engine/probes.ts";
 import { attempt } from "../engine/recording-proxy.ts";
 import { scriptOf } from "../engine/scripts.ts";
 import { isEqual, keyOf } from "../engine/values.ts";
+import { blocked } from "../side-effects/block.ts";
 import { observeActions } from "../infer/action-runs.ts";
 import { helpersOf } from "../infer/helpers.ts";
 
@@ -149,7 +150,8 @@ export class Prober {
     const checkpoint = new Checkpoint(context);
     const evaluate = (): unknown => {
       this.#count = 0;
-      const result = attempt(() => [freezeAgain(run)]);
+      // A changed value could be a path or an address, so the block also holds under --allow-side-effects.
+      const result = attempt(() => [blocked(() => freezeAgain(run))]);
       // What is changed in place must be read before it is undone.
       let inPlace: unknown;
       checkpoint.restore(() => (inPlace = attempt(() => keyOf([result, context], { opaque: "name" }))));

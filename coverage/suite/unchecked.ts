@@ -1,6 +1,14 @@
 /** A test file has fingerprints of the code that its tests do not check, by which `--check` notices an edit of it. */
 import { isBuiltInAction, isBuiltInGuard } from "#common/xstate-internals";
-import { type Chart, guardName, nodesBelow, originalOf, pathOf, readChart } from "../engine/chart.ts";
+import {
+  type Chart,
+  guardName,
+  nodesBelow,
+  originalOf,
+  pathOf,
+  readChart,
+  type TransitionInfo,
+} from "../engine/chart.ts";
 import { dryFunctionsOf } from "../engine/dry-run.ts";
 import { stored } from "../engine/freeze.ts";
 import { type AnyFunction, builtinOf, partsOfGuard } from "../engine/functions.ts";
@@ -81,7 +89,7 @@ function stubbedGuard(chart: Chart, stub: string): Part[] {
 
 const isOwnGuard = (one: unknown): one is AnyFunction => typeof one === "function" && !isBuiltInGuard(one);
 
-/** The code of these transitions has fingerprints of its own, so only their names, targets and constants count here. */
+/** The code of these transitions has fingerprints of its own, so only their events, targets and constants count here. */
 function untakenOf(chart: Chart, steps: readonly Step[]): Part[] {
   const taken = new Set(steps.flatMap((step) => step.taken));
   const proofs = new Proofs(chart);
@@ -90,15 +98,29 @@ function untakenOf(chart: Chart, steps: readonly Step[]): Part[] {
     const constants = fields.map(([name, one]) => (Object(one) === one ? name : `${name}=${String(one)}`));
     return [guardName(action), ...constants].join();
   };
+  const hashOfTransition = ({
+    definition: { actions, target = [], source },
+    targets,
+    event,
+    guarded,
+  }: TransitionInfo): string => {
+    const all = [
+      ...(target.length > 0 ? source.exit : []),
+      ...actions,
+      ...target.flatMap(nodesBelow).flatMap((node) => node.entry),
+    ];
+    return hashOf([kindOf(event), targets.join(), String(guarded), all.map(wordOf).join()]);
+  };
+  // A handler that has only moved, or was copied, is like one that a test takes.
+  const tested = new Set(chart.transitions.filter(({ id }) => taken.has(id)).map(hashOfTransition));
   return chart.transitions
-    .filter((one) => !taken.has(one.id) && proofs.neverTaken(one) === undefined)
-    .map((one) => {
-      const { actions, target = [], source } = one.definition;
-      const all = [...source.exit, ...actions, ...target.flatMap(nodesBelow).flatMap((node) => node.entry)];
-      const name = listedName(chart, one);
-      return { name: `the transition ${name}`, hash: hashOf([name, String(one.guarded), all.map(wordOf).join()]) };
-    });
+    .filter((one) => one.targets.length + one.definition.actions.length > 0 && proofs.neverTaken(one) === undefined)
+    .map((one) => ({ name: `the transition ${listedName(chart, one)}`, hash: hashOfTransition(one) }))
+    .filter(({ hash }) => !tested.has(hash));
 }
+
+/** The events of timers and actors have the ids of their states, which a refactoring may change. */
+const kindOf = (event: string): string => event.replace(/^(xstate\.(after\.[^.]*|\w+)).*/s, "$1");
 
 /** The tests cannot miss a guard that has never refused, or an action whose only work is a side effect. */
 function usesOf(chart: Chart, steps: readonly Step[], isIdle: (action: string) => boolean): Part[] {
@@ -106,7 +128,7 @@ function usesOf(chart: Chart, steps: readonly Step[], isIdle: (action: string) =
   const refused = new Set(results.filter(({ value }) => !value).map(({ transition }) => transition));
   const guards = chart.transitions.filter(({ id, guarded }) => guarded && !refused.has(id));
   const actions = placesOf(chart).flatMap(({ actions: all }) => all.map(guardName).filter(isIdle));
-  const words = [...guards.map(({ event }) => event.replace(/^(xstate\.\w+).*/s, "$1")), ...actions];
+  const words = [...guards.map(({ event }) => kindOf(event)), ...actions];
   return words.length === 0 ? [] : [{ name: usesName, hash: hashOf(words) }];
 }
 
@@ -199,13 +221,21 @@ function findUnchecked(model: AnyModel, tests: readonly PlanTest[]): Unchecked {
     ...untakenOf(plain, steps),
     ...usesOf(plain, steps, (name) => prober.owners.has(`action ${name}`) && hasIdleStatement(`action ${name}`)),
   ];
+  const hasRun = ({ probes }: Probed): boolean => probes.some((one) => prober.hasRun(one));
+  const tested = new Set(
+    [...functions.values()]
+      .flat()
+      .filter(hasRun)
+      .map(({ original }) => hashOfCode(original)),
+  );
+  const isOwn = (one: Probed): boolean => hasRun(one) || !tested.has(hashOfCode(one.original));
   const codes = [...functions.values()].map((all) => hashOf(all.map(({ original }) => hashOfCode(original))));
   return {
     hash: hashOf([...codes, ...wholes.map(({ hash }) => hash)]),
     parts: [
       ...wholes,
       ...[...functions].flatMap(([name, all]) =>
-        wholes.some((one) => one.name === `the ${name}`) ? [] : partOf(name, all, prober),
+        wholes.some((one) => one.name === `the ${name}`) ? [] : partOf(name, all.filter(isOwn), prober),
       ),
     ],
   };
