@@ -73,6 +73,11 @@ export function unblocked<T>(work: () => T): T {
   return current() === null ? work() : scopes.run(null, work);
 }
 
+/** Repeats work whose blocked calls were reported the first time. */
+export function unreported<T>(work: () => T): T {
+  return current() === null ? work() : blocked(work);
+}
+
 /** Also reports the blocked calls of `work` to `listener`. Outside a block, it only runs `work`. */
 export function watchBlocked<T>(listener: OnBlocked, work: () => T): T {
   const outer = current();

@@ -23,6 +23,7 @@ import { quoted, shortHash } from "../engine/values.ts";
 import { type Step, Stepper } from "../engine/world.ts";
 import type { PlanTest } from "../plan/plan.ts";
 import { repeat } from "../run/run.ts";
+import { unreported } from "../side-effects/block.ts";
 import { hashOfCode } from "./outline.ts";
 import { type Probed, Prober } from "./prober.ts";
 import { listedName } from "./untested.ts";
@@ -191,7 +192,11 @@ function partOf(name: string, functions: readonly Probed[], prober: Prober): Par
 const known = new WeakMap<object, Unchecked>();
 
 export function uncheckedOf(model: AnyModel, tests: readonly PlanTest[]): Unchecked {
-  if (!known.has(tests)) known.set(tests, findUnchecked(model, tests));
+  if (!known.has(tests))
+    known.set(
+      tests,
+      unreported(() => findUnchecked(model, tests)),
+    );
   return known.get(tests) as Unchecked;
 }
 
