@@ -21,7 +21,8 @@ function withDebugger(work: (session: Session) => void): void {
   session.disconnect();
 }
 
-const isLibrary = (id: string | undefined): boolean => /^node:|[\\/]node_modules[\\/]/.test(urls.get(id) ?? "");
+const libraryUrl = /^node:|[\\/]node_modules[\\/]/;
+const isLibrary = (id: string | undefined): boolean => libraryUrl.test(urls.get(id) ?? "");
 
 export function scriptOf(run: object): Script {
   const scriptId = scriptIdOf(run);
@@ -39,13 +40,17 @@ export function scriptOf(run: object): Script {
   return script;
 }
 
-/** Whether a package or Node.js declares `helper`, in another file than that of its `caller`. */
-export function isOfLibrary(helper: object, caller: object): boolean {
-  const id = scriptIdOf(helper);
-  if (id === scriptIdOf(caller)) return false;
+function urlOf(run: object): string {
+  const id = scriptIdOf(run);
   if (!urls.has(id)) withDebugger(() => urls.has(id) || urls.set(id, ""));
-  return isLibrary(id);
+  return urls.get(id) ?? "";
 }
+
+/** Whether a package or Node.js declares `helper`, in another file than that of its `caller`. */
+export const isOfLibrary = (helper: object, caller: object): boolean =>
+  scriptIdOf(helper) !== scriptIdOf(caller) && libraryUrl.test(urlOf(helper));
+
+export const isOfNode = (run: object): boolean => urlOf(run).startsWith("node:");
 
 const word = (name: string): string => String.raw`(?<![\w$])${name.replaceAll("$", "\\$&")}(?![\w$])`;
 
