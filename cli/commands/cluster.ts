@@ -323,6 +323,21 @@ function healthRows({ health }: ClusterStatus): readonly (readonly string[])[] {
   ];
 }
 
+/** Says why each current leader has replaced another, for the newest elections. */
+function electionRows({ leaderChanges, ensembles }: ClusterStatus): readonly (readonly string[])[] {
+  const current = leaderChanges.filter(
+    ({ ensemble, epoch, previous }) => previous !== "" && ensembles[ensemble]?.epoch === epoch,
+  );
+  const lines = current.slice(0, maxFindings).map(({ ensemble, leader, previous, cause, electedAtMs, heardAtMs }) => {
+    const silence =
+      heardAtMs === undefined ? "" : `, ${Math.max(0, electedAtMs - heardAtMs)} ms after its last heartbeat`;
+    const time = new Date(electedAtMs).toJSON();
+    return `${ensemble}: ${leader} took over from ${previous} at ${time}${silence}: ${showText(cause)}`;
+  });
+  const more = current.length > maxFindings ? [`${current.length - maxFindings} more: see --json`] : [];
+  return [...lines, ...more].map((line) => ["election", line]);
+}
+
 function showStatus(status: ClusterStatus, showsShards: boolean): string {
   const head = table([
     ["cluster", status.enabled ? status.cluster : `${status.cluster} (not enabled)`],
@@ -331,6 +346,7 @@ function showStatus(status: ClusterStatus, showsShards: boolean): string {
     ["version", releases(status)],
     ...heldBack(status),
     ...healthRows(status),
+    ...electionRows(status),
   ]);
   const hasCounters = Object.values(status.ensembles).some(({ size }) => size?.counters !== undefined);
   const rows = Object.entries(status.ensembles).flatMap(([name, { leader, peers }]) => {

@@ -6,6 +6,8 @@ import type { Records } from "#actors/storage/records";
 import { systemClock } from "#api/wiring/system-ports";
 import { toError } from "#common/realms";
 import { pause } from "#common/waits";
+import type { ChartDefinition } from "#visualizer/chart/definition";
+import { type Standing, standingOf } from "#visualizer/cluster/actor-standing";
 import { type ActorCensus, type ActorFilter, type ActorRow, actorsPerPage } from "#visualizer/cluster/actor-views";
 
 export interface ActorQuery {
@@ -92,7 +94,11 @@ export class Census {
   #current: Count | undefined;
   #complete: Count | undefined;
 
-  async read(records: Records, query: ActorQuery): Promise<Omit<ActorCensus, "due" | "oldestDueMs" | "chartVersion">> {
+  async read(
+    records: Records,
+    query: ActorQuery,
+    chart: ChartDefinition | undefined,
+  ): Promise<Omit<ActorCensus, "due" | "oldestDueMs" | "chartVersion">> {
     const idsOf = (addresses: readonly string[]): Set<string> => new Set(addresses.map(idOf));
     const [count, failing, dropped] = await Promise.all([
       this.#latest(records, query.index === "" ? undefined : query.index),
@@ -100,12 +106,16 @@ export class Census {
       addressesBelow(records, [records.keys.dropLists], maxRows).then(idsOf),
     ]);
     const { filter, state, text } = query;
-    const passes = ({ id, status }: ActorRow): boolean =>
+    const standings = new Map(Array.from(count.paths, ([name, paths]) => [name, chart && standingOf(chart, paths)]));
+    const standing = (row: ActorRow): Standing | undefined =>
+      row.status === "active" ? standings.get(row.state) : undefined;
+    const passes = (row: ActorRow): boolean =>
       filter === "failing"
-        ? failing.has(id)
+        ? failing.has(row.id)
         : filter === "dropped"
-          ? dropped.has(id)
-          : filter === "all" || filter === status;
+          ? dropped.has(row.id)
+          : filter === "all" || filter === row.status || filter === standing(row);
+    const countOf = (wanted: Standing): number => count.rows.filter((row) => standing(row) === wanted).length;
     const matches = count.rows.filter(
       (row) =>
         passes(row) && row.id.includes(text) && (state === "" || count.paths.get(row.state)?.includes(state) === true),
@@ -115,14 +125,21 @@ export class Census {
       query.index === "" ? ids.size : count.rows.filter(({ id }) => ids.has(id)).length;
     return {
       states: Array.from(count.states, ([path, tally]) => ({ path, ...tally })),
-      totals: { ...count.statuses, all: count.total, failing: sizeOf(failing), dropped: sizeOf(dropped) },
+      totals: {
+        ...count.statuses,
+        all: count.total,
+        failing: sizeOf(failing),
+        dropped: sizeOf(dropped),
+        erred: countOf("erred"),
+        outdated: countOf("outdated"),
+      },
       isComplete: count === this.#complete,
       isIndexed: count.isIndexed || query.index !== "",
       ageMs: systemClock.now() - count.beganAt,
       unlisted: count.total - count.rows.length,
       rows: matches
         .slice(page * actorsPerPage, (page + 1) * actorsPerPage)
-        .map((row) => ({ ...row, isFailing: failing.has(row.id) })),
+        .map((row) => ({ ...row, isFailing: failing.has(row.id), ...(standing(row) && { standing: standing(row) }) })),
       page,
       matches: matches.length,
     };

@@ -95,10 +95,15 @@ export function actorCommands(
         censuses.delete(name);
         censuses.set(name, census);
         for (const oldest of [...censuses.keys()].slice(0, -maxCensuses)) censuses.delete(oldest);
-        const [counted, { due, oldestDueMs }, chart] = await Promise.all([
-          census.read(records, query),
+        const chart = await records.store.get(records.keys.chart);
+        const { definition } = Object(chart?.value) as Partial<StoredChart>;
+        const [counted, { due, oldestDueMs }] = await Promise.all([
+          census.read(
+            records,
+            query,
+            isChartList([{ name: "", definition }]) ? (definition as ChartDefinition) : undefined,
+          ),
           measureJobs(records, call),
-          records.store.get(records.keys.chart),
         ]);
         return { ...counted, due, oldestDueMs, chartVersion: chart?.version ?? "" };
       },

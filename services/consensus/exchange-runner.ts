@@ -15,7 +15,7 @@ import { hasPartnerLeft, isReplaced, missingReason } from "#machines/exchange/st
 import type { DeleteParams, ExchangeEntry, ExchangeAsk, ExchangeEvent, ReadParams } from "#machines/exchange/types";
 import { type SegmentPage, treeHeight } from "#protocol/consensus/tree";
 import type { ExchangeParams } from "#machines/peer/types";
-import type { Actor } from "xstate";
+import type { Actor, SnapshotFrom } from "xstate";
 import { hosted, makeChart } from "../runtime/actors.ts";
 import { Branches } from "./insight.ts";
 import { hasHash } from "./follower.ts";
@@ -183,11 +183,13 @@ export class ExchangeRunner {
         ports.crashed(error);
       },
     });
-    const unfollow = ports.tracer.follow(`exchange:${ports.label}`, "exchange", actor, () => {
+    const unfollow = ports.tracer.follow(`exchange:${ports.label}`, "exchange", actor, (step) => {
       const { context } = actor.getSnapshot();
       if (running !== null && context.answers === 0) running.branches ??= new Branches();
+      const branches = running?.branches;
+      branches?.noteProgress((step as SnapshotFrom<typeof exchangeMachine>).context.comparison);
       return {
-        ...(running?.branches && { branches: [...running.branches.counts] }),
+        ...(branches && { branches: [...branches.counts], isCompared: branches.isCompared }),
         job,
         sync: context.input.sync,
         epoch: context.input.epoch,

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { fromPromise, setup } from "xstate";
+import { assign, createMachine, fromPromise, setup } from "xstate";
 import { durable } from "#api/actors";
 import { connect } from "#api/client";
 import { forEachOf } from "#cli/bench/load";
@@ -38,6 +38,18 @@ const order = setup({
     charging: { invoke: { src: "charge", onDone: "paid" } },
     paid: { entry: "mail", initial: "packing", states: { packing: {} } },
     expired: { type: "final" },
+  },
+});
+
+const payment = setup({
+  actors: { charge: fromPromise(() => Promise.reject(new Error("the bank is silent"))) },
+}).createMachine({
+  id: "payment",
+  context: { asked: 0 },
+  initial: "charging",
+  states: {
+    charging: { invoke: { src: "charge", onError: "inDoubt" } },
+    inDoubt: { on: { ASK: { actions: assign({ asked: ({ context }) => context["asked"] + 1 }) } } },
   },
 });
 
@@ -119,4 +131,22 @@ it.skipIf(!canRun)("counts the actors of each state, lists them, and replays one
   await page.locator('[data-action="acknowledge"]').click();
   await page.locator("[data-drop] [data-confirm]").click();
   await page.getByText("Drops to reconcile: 0").waitFor();
+
+  const store = client.ensemble("demo");
+  const earlier = durable(createMachine({ id: "payment", initial: "legacy", states: { legacy: {} } }), { store });
+  await earlier.start("old");
+  const payments = durable(payment, { store, effects: { charge: { attempts: 1 } }, onError: () => undefined });
+  void payments.work({ signal: new AbortController().signal });
+  await payments.start("doubtful");
+  await page.getByLabel("Kind").selectOption("payment");
+  await page.getByRole("button", { name: "1 in an old state" }).click();
+  await page.getByRole("button", { name: "old", exact: true }).click();
+  await page.locator('[data-standing="outdated"]', { hasText: "legacy" }).waitFor();
+  await page.getByRole("button", { name: "1 after an error" }).click();
+  await page.getByRole("button", { name: "doubtful", exact: true }).click();
+  await page
+    .locator('[data-standing="erred"]', { hasText: /inDoubt, because charge failed.*the bank is silent/s })
+    .waitFor();
+  for (let count = 0; count < 149; count += 1) await payments.send("doubtful", { type: "ASK" });
+  await page.getByText("The steps before step 52 are no longer stored").waitFor();
 });

@@ -118,7 +118,13 @@ describe.skipIf(findChromium() === undefined)("the page of an application", () =
     await checkLook(page, "crash");
     await tab.evaluate("mount()");
     await see('[data-event="scan"]');
-    await page.getByRole("button", { name: "Dismiss" }).click();
+    await see("[data-failure]", "An earlier till failed");
+    if (isOpen) await page.getByRole("button", { name: "Dismiss" }).click();
+    else {
+      await tab.close();
+      await see("[data-notice]", "last state");
+      await (await openApplication(server)).evaluate("mount()");
+    }
     await page.locator("[data-failure]").waitFor({ state: "detached" });
   });
 

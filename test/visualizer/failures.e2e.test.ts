@@ -67,10 +67,7 @@ const see = (selector: string, hasText: string | RegExp = ""): Promise<void> =>
 async function checkTabs(name: string): Promise<void> {
   for (const view of "cluster nodes chart sequence log why keys locks actors controls".split(" ")) {
     await showView(page, view);
-    await page
-      .getByText(/have not answered yet|Counting …|Reading …/)
-      .first()
-      .waitFor({ state: "detached" });
+    await page.getByText("Not known yet.").first().waitFor({ state: "detached" });
     if (name === "quorum" && (view === "keys" || view === "actors")) await see('main .problem[role="alert"]');
     await checkLook(page, `tabs-${name}-${view}`);
   }
@@ -281,7 +278,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await showView(page, "cluster");
       await cluster.kill("nats");
       await see("[data-notice]", "lost its connection to NATS");
-      await see('[data-health="bad"]', "NATS");
+      await see('[data-health="unknown"]', "NATS");
       const { code, stdout, stderr } = await cluster.run("cluster", "health");
       expect([code === 0, stdout + stderr]).toEqual([false, expect.stringContaining("NATS")]);
       await see(".cell.absent", /not known|\?/);

@@ -4,24 +4,14 @@ import { expect, it } from "vitest";
 import { catalogue } from "#machines/catalogue";
 import { chartDefinition } from "#visualizer/chart/definition";
 import { overviewOf, partsOf } from "#visualizer/chart/parts";
-import { areConnected, faultless, type Faults, withCut } from "#visualizer/cluster/faults";
-import { findEpisodes } from "#visualizer/episodes/find-episodes";
+import { areConnected, faultless, withCut } from "#visualizer/cluster/faults";
 import { scenesOf } from "#visualizer/episodes/scenes";
 import { tallyAfter, tallyOf } from "#visualizer/episodes/tally";
-import { isMilestone } from "#visualizer/history/milestones";
-import type { TimelineMark } from "#visualizer/history/stream";
-import { markOf } from "#visualizer/history/world";
 import { Script } from "./entries.ts";
 
 const nodes = ["n1", "n2", "n3", "n4", "n5"];
 
-function putMarks(code: string, faults: Partial<Faults> = {}): TimelineMark[] {
-  const mark = { time: 0, text: "", group: "" };
-  return [
-    { ...mark, serial: 100, kind: "faults", faults: { ...faultless, ...faults } },
-    { ...mark, serial: 101, kind: "command", put: { ensemble: "demo", key: "k", code, message: "no room", tookMs: 2 } },
-  ];
-}
+const put = { ensemble: "demo", key: "k", code: "ok", message: "no room", tookMs: 2 };
 
 it("a further cut never connects two nodes", () => {
   fc.assert(
@@ -54,7 +44,8 @@ it("a put counts each vote once, in the leader's order, and has its quorum at th
           trace(from === "n1" ? "fsync" : "reply", { from });
         if (at === 2) trace("response", { code: "ok" });
       }
-      const [episode] = findEpisodes(script.entries.filter(isMilestone), putMarks("ok"));
+      script.note("", { put });
+      const [episode] = script.episodes;
       const scenes = scenesOf(episode!);
       expect(episode?.sentence).toContain("3 of 5");
       expect(scenes).toHaveLength(4 + voters.length);
@@ -69,13 +60,14 @@ it.each([
   [[], "without a witness", ["n1"], undefined],
 ])("a get is told by its last attempt, whose witnesses are %j", (witnesses, how, asked, voters) => {
   const script = new Script();
+  // The client has its response before the inspector has the trace.
+  script.note("", { put: { ...put, op: "get" } });
   for (const [node, req, named] of [["n1", 8, witnesses] as const, ["n2", 7, ["n1"]] as const]) {
     script.message(node, "witnesses", { followed: "k", req, witnesses: named, views: [nodes.slice(0, 3)] });
     script.message(node, "request", { followed: "k", req });
     script.message(node, "response", { followed: "k", req, code: "absent" });
   }
-  const marks = putMarks("ok").map((mark) => (mark.put ? { ...mark, put: { ...mark.put, op: "get" as const } } : mark));
-  const [episode] = findEpisodes(script.entries.filter(isMilestone), marks);
+  const [episode] = script.episodes;
   const scenes = scenesOf(episode!);
   expect(episode?.sentence).toBe(`A get from demo took 2 ms, ${how}.`);
   expect(scenes[1]?.messages.flatMap(({ to }) => to)).toEqual(asked);
@@ -87,7 +79,13 @@ it.each([
   [{ cuts: [["n1", "n2"]] }, "no room"],
   [{ paused: ["n1"] }, "no room"],
 ])("a failed put blames the faults %j only if they leave no majority", (faults, reason) => {
-  const [episode] = findEpisodes([], putMarks("UNAVAILABLE", faults), () => nodes.slice(0, 3));
+  const script = new Script();
+  script.faults({});
+  for (const node of nodes) script.live(node);
+  script.report("n1", "members", { lines: ["demo n1 n2 n3"] });
+  script.faults(faults);
+  script.note("", { put: { ...put, code: "UNAVAILABLE" } });
+  const [episode] = script.episodes;
   expect(episode?.sentence).toBe(`A put to demo failed: ${reason}.`);
 });
 
@@ -111,17 +109,16 @@ it("an election counts only the votes of one round for one candidate", () => {
 
 it.each([
   ["following", "n2 stopped answering, and n1 was elected to"],
-  ["leading", "n1 stopped leading, and was elected again to"],
+  ["leading", "n1 lost its majority, and was elected again to"],
 ])("a winner that was %s, with a fact that names itself, has not stopped answering", (state, sentence) => {
   const script = new Script();
-  const context = { epoch: 2, candidate: "n2", fact: { epoch: 1, leader: "n1" } };
+  const context = { epoch: 2, candidate: "n2", leader: "n2", fact: { epoch: 1, leader: "n1" } };
   script.move("n1", "probe", state, { context });
   script.note("n2 was paused");
   script.note("all faults were healed");
   script.move("n1", state, "probe", { context });
   script.move("n1", "probe", "leading", { context: { epoch: 3 } });
-  const marks = script.entries.flatMap((entry) => markOf(entry) ?? []);
-  expect(findEpisodes(script.entries.filter(isMilestone), marks)[0]?.sentence).toContain(sentence);
+  expect(script.episodes[0]?.sentence).toContain(sentence);
 });
 
 it.each(["peer", "exchange", "manager"])("an arrow leads to each state in the overview of %s", (name) => {

@@ -2,11 +2,8 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import type { Episode } from "#visualizer/episodes/episode";
-import { findEpisodes } from "#visualizer/episodes/find-episodes";
 import { scenesOf } from "#visualizer/episodes/scenes";
 import { timingOf } from "#visualizer/episodes/timing";
-import type { TimelineMark } from "#visualizer/history/stream";
-import { isMilestone } from "#visualizer/history/milestones";
 import { Script } from "./entries.ts";
 
 const members = fc.integer({ min: 3, max: 7 }).map((count) => Array.from({ length: count }, (_, at) => `n${at + 1}`));
@@ -32,7 +29,7 @@ function electionOf(nodes: readonly string[], failedRounds: readonly (readonly s
   move(["n2"], "prepare", "prelead");
   move(voters, "prefollow", "following");
   move(["n2"], "prelead", "leading");
-  return findEpisodes(script.entries.filter(isMilestone), [])[0]!;
+  return script.episodes[0]!;
 }
 
 const elections = members.chain((nodes) =>
@@ -89,8 +86,8 @@ it("a put takes at most 10 seconds", () => {
       for (const from of nodes) trace(from === "n1" ? "fsync" : "reply", { from });
       trace("response", { code: "ok" });
       const put = { ensemble: "demo", key: "k", code: "ok", message: "", tookMs: 2 };
-      const mark: TimelineMark = { serial: 99, time: 0, text: "", group: "", kind: "command", put };
-      expectLength(findEpisodes(script.entries.filter(isMilestone), [mark])[0]!, 10_000);
+      script.note("", { put });
+      expectLength(script.episodes[0]!, 10_000);
     }),
   );
 });
@@ -113,7 +110,7 @@ it("an exchange of any size takes at most 25 seconds, and its folded rounds coun
       }
       move("comparing.reading", "done", "complete");
       move("complete", "", "complete", "stopped");
-      const [episode] = findEpisodes(script.entries.filter(isMilestone), []);
+      const [episode] = script.episodes;
       expectLength(episode!, 25_000);
       expect(scenesOf(episode!).at(-1)).toMatchObject({ compared: batches, fetched: 10 * batches });
     }),

@@ -7,8 +7,6 @@ import { Causes } from "#visualizer/cluster/causes";
 import { parseFilter } from "#visualizer/history/filter";
 import { causalOrder, sequenceOf, countSkipped } from "#visualizer/cluster/sequence";
 import { viewsOf, viewsText } from "#visualizer/history/active-state";
-import { entryOf, markOf } from "#visualizer/history/world";
-import { elections, explainElection } from "#visualizer/cluster/election-explanation";
 import type { LogEntry } from "#visualizer/history/stream";
 import { Script } from "./entries.ts";
 
@@ -16,8 +14,6 @@ let script: Script;
 beforeEach(() => {
   script = new Script();
 });
-
-const all = () => true;
 
 describe("causes", () => {
   it("leads from a step to the step that sent its message, by ids and not by the order of arrival", () => {
@@ -108,7 +104,7 @@ describe("the sequence", () => {
       },
     });
     script.record("n2", { event: "prepare", cause: "n1:7", data: { from: "n1", req: 7, epoch: 4 } });
-    const { lanes, rows } = sequenceOf(script.entries, all);
+    const { lanes, rows } = sequenceOf(script.entries);
     expect(lanes).toEqual(["n1", "n2", "n3"]);
     const arrows = rows.filter(({ kind }) => kind === "message");
     expect(arrows.map(({ from, to, label, isUnseen }) => [from, to, label, isUnseen])).toEqual([
@@ -120,7 +116,7 @@ describe("the sequence", () => {
   it("tells heartbeats from commits that move their receiver", () => {
     script.record("n2", { event: "commit", cause: "n1:8", data: { from: "n1", req: 8 } });
     script.move("n3", "probe", "following", { event: "commit", cause: "n1:8", data: { from: "n1", req: 8 } });
-    const rows = sequenceOf(script.entries, all).rows.filter(({ kind }) => kind === "message");
+    const rows = sequenceOf(script.entries).rows.filter(({ kind }) => kind === "message");
     expect(rows.map(({ to, isHeartbeat }) => [to, isHeartbeat])).toEqual([
       ["n2", true],
       ["n3", false],
@@ -132,9 +128,9 @@ describe("the sequence", () => {
     script.message("n3", "put", { from: "n1", to: "n3", req: 90, key: "alice" });
     script.message("n1", "request", { from: "c1", to: "n1", req: 1, op: "put", key: "alice" });
     script.message("n1", "reply", { from: "n2", to: "n1", req: 90, body: "stored" });
-    script.message("n1", "response", { from: "n1", to: "c1", req: 1, code: "ok" });
+    script.message("n1", "response", { from: "n1", to: "c1", req: 1, op: "put", code: "ok" });
     script.message("n1", "reply", { from: "n3", to: "n1", req: 90, body: "stored" });
-    const { lanes, rows } = sequenceOf(script.entries, all);
+    const { lanes, rows } = sequenceOf(script.entries);
     expect(lanes).toEqual(["n1", "n2", "n3", "c1"]);
     expect(rows.map(({ from, to, label }) => `${from}>${to} ${label}`)).toEqual([
       "c1>n1 put alice",
@@ -148,10 +144,10 @@ describe("the sequence", () => {
 
   it("gives a node one lane, also where its manager asks as a client does", () => {
     script.message("n1", "request", { from: "n2", to: "n1", req: 1, op: "get", key: "cluster", ensemble: "root" });
-    script.message("n1", "response", { from: "n1", to: "n2", req: 1, code: "ok" });
+    script.message("n1", "response", { from: "n1", to: "n2", req: 1, op: "get", ensemble: "root", code: "ok" });
     script.message("n2", "put", { from: "n1", to: "n2", req: 9, key: "a" });
     script.message("n1", "request", { from: "c9", to: "n1", req: 2, op: "get", key: "a" });
-    const { lanes, rows } = sequenceOf(script.entries, all);
+    const { lanes, rows } = sequenceOf(script.entries);
     expect(lanes).toEqual(["n1", "n2", "c9"]);
     expect(rows.map(({ label, isHeartbeat }) => [label, isHeartbeat])).toEqual([
       ["get cluster", true],
@@ -161,19 +157,10 @@ describe("the sequence", () => {
     ]);
   });
 
-  it("counts an answer to the ensemble that was asked", () => {
-    script.message("n1", "request", { from: "c1", to: "n1", req: 1, op: "get", key: "a", ensemble: "other" });
-    script.message("n1", "response", { from: "n1", to: "c1", req: 1, code: "ok", ensemble: "" });
-    const groups: string[] = [];
-    sequenceOf(script.entries, (_, group) => groups.push(group) > 0);
-    expect(groups).toEqual(["other", "other"]);
-  });
-
   it("knows that a message arrived when it was answered, though no chart took it", () => {
     script.record("n1", { actor: "exchange:demo/n1", machine: "exchange", data: { sent: [["n2", 7, "tree"]] } });
-    const asked = () => sequenceOf(script.entries, all).rows.find(({ label }) => label === "tree");
+    const asked = () => sequenceOf(script.entries).rows.find(({ label }) => label === "tree");
     expect(asked()?.isUnseen).toBe(true);
-    expect(sequenceOf(script.entries, all, 2).rows).toEqual([]);
     script.record("n1", {
       actor: "exchange:demo/n1",
       machine: "exchange",
@@ -202,134 +189,13 @@ describe("the sequence", () => {
   });
 });
 
-describe("the story of a leader change", () => {
-  function elect(node: string): void {
-    script.move(node, "following", "probe", { event: "leaderGone", context: { leader: "" } });
-    script.move(node, "probe", "election");
-    script.move(node, "election", "prepare");
-    script.move(node, "prepare", "prelead", { data: { replies: ["n3"] } });
-    script.move(node, "prelead", "leading", { context: { epoch: 5 } });
-  }
-  const find = () => undefined;
-
-  it("begins with the old leader's end, also where that was noticed only afterwards, and links each step", () => {
-    script.move("n1", "prelead", "leading", { context: { epoch: 4 } });
-    script.note("n1 was killed");
-    elect("n2");
-    script.gone("n1");
-    const [election] = elections(script.entries, "demo");
-    const story = explainElection(election!, script.entries, find);
-    expect(story.title).toBe("n2 leads demo in epoch 5 after n1");
-    expect(story.lines.map(({ part }) => part)).toEqual(["end", "end", "way", "way", "way", "way", "lead"]);
-    expect(story.lines[0]?.text).toContain("n1 was killed");
-    expect(story.lines[1]?.text).toContain("n1, which led, fell silent");
-    expect(story.lines[2]?.text).toContain("nobody is there to answer for the leader");
-    expect(story.lines.map(({ entry }) => entry.serial)).toEqual([2, 8, 3, 4, 5, 6, 7]);
-  });
-
-  it("does not blame a silence that the old leader has outlived", () => {
-    script.move("n1", "prelead", "leading", { context: { epoch: 4 } });
-    script.gone("n1");
-    script.move("n1", "leading", "probe", { event: "timeout" });
-    elect("n2");
-    const [election] = elections(script.entries, "demo");
-    expect(explainElection(election!, script.entries, find).lines[0]?.text).toContain("went to probe");
-  });
-
-  it.each(["leaderGone", "xstate.after.followerTimeout.peer.following"])(
-    "begins with the silence of a leader that stood still, noticed by %s, whatever it reports when it wakes",
-    (event) => {
-      script.move("n1", "prelead", "leading");
-      script.move("n3", "following", "probe", { event });
-      script.move("n2", "following", "prefollow", { event: "prepare" });
-      script.move("n1", "leading", "probe", { event: "leaseLost" });
-      const election = script.move("n2", "prelead", "leading");
-      const [first, second] = explainElection(election, script.entries, find).lines;
-      expect(first?.text).toContain("n1, which led, fell silent: n3 heard nothing");
-      expect(second?.text).toContain("n1, which led, went to probe");
-    },
+it("has plain words for every transition between the peer's top-level states", () => {
+  const top = (path: string): string => path.split(".")[0]!;
+  const moves = chartDefinition(peerMachine).transitions.filter(({ source, targets }) =>
+    targets.some((target) => top(target) !== top(source)),
   );
-
-  it("has plain words for every transition between the peer's top-level states", () => {
-    const top = (path: string): string => path.split(".")[0]!;
-    const moves = chartDefinition(peerMachine).transitions.filter(({ source, targets }) =>
-      targets.some((target) => top(target) !== top(source)),
-    );
-    expect(moves).not.toEqual([]);
-    expect(moves.filter(({ source, label, guard }) => reasonFor(top(source), label, guard) === undefined)).toEqual([]);
-  });
-
-  it("says why a leader went to prefollow", () => {
-    script.move("n1", "prelead", "leading");
-    script.move("n1", "leading", "prefollow", { event: "prepare" });
-    elect("n2");
-    const [election] = elections(script.entries, "demo");
-    expect(explainElection(election!, script.entries, find).lines[0]?.text).toBe(
-      "n1, which led, went to prefollow: it had voted for another candidate in a newer election.",
-    );
-  });
-
-  it("names a restart that was too quick for the old leader to fall silent", () => {
-    script.move("n1", "prelead", "leading");
-    elect("n2");
-    script.entries.push({ serial: 7, time: 1007, what: "node", node: { node: "n1", boot: "n1-2", state: "live" } });
-    const [election] = elections(script.entries, "demo");
-    expect(explainElection(election!, script.entries, find).lines[0]?.text).toContain(
-      "n1, which led, ended and was started again",
-    );
-  });
-
-  it("knows the old leader from its follower, where its election was not seen", () => {
-    script.record("n2", { before: ["following"], after: ["following"], context: { leader: "n1" } });
-    elect("n2");
-    const [election] = elections(script.entries, "demo");
-    expect(explainElection(election!, script.entries, find).title).toBe("n2 leads demo in epoch 5 after n1");
-  });
-
-  it("names the leader that was followed, not an older one whose successor's election was missed, and has durations", () => {
-    script.move("n3", "prelead", "leading");
-    script.record("n2", { before: ["following"], after: ["following"], context: { leader: "n1" } });
-    elect("n2");
-    const [election] = elections(script.entries, "demo");
-    const { old, lines, durationMs } = explainElection(election!, script.entries, find);
-    expect(old).toBe("n1");
-    expect(durationMs).toBeGreaterThan(0);
-    expect(lines.reduce((sum, line) => sum + (line.durationMs ?? 0), 0)).toBe(durationMs);
-  });
-
-  it("is the same for who knows what was long ago by its marks only", () => {
-    script.move("n1", "prelead", "leading", { context: { epoch: 4 } });
-    script.note("n1 was killed");
-    script.gone("n1");
-    elect("n2");
-    const remembered = script.entries.flatMap((entry) => {
-      const mark = markOf(entry);
-      return entry.what === "record" || mark === null ? [entry] : entryOf(mark);
-    });
-    const [election] = elections(script.entries, "demo");
-    const told = (entries: typeof script.entries) =>
-      explainElection(election!, entries, find).lines.map(({ text }) => text);
-    expect(told(script.entries)).toHaveLength(7);
-    expect(told(remembered)).toEqual(told(script.entries));
-  });
-
-  it("keeps the reason of a step down when the records of that leader's term are gone", () => {
-    script.move("n1", "leading", "probe", { event: "stepDown", data: { reason: "its disk is full" } });
-    script.move("n2", "following", "prepare");
-    const election = script.move("n2", "prelead", "leading");
-    expect(explainElection(election, script.entries, find).lines[0]?.text).toContain("its disk is full");
-  });
-
-  it("tells a step down by its reason", () => {
-    script.move("n1", "prelead", "leading");
-    script.move("n1", "leading", "probe", { event: "stepDown", data: { reason: "asked by an operator" } });
-    elect("n2");
-    const [election] = elections(script.entries, "demo");
-    expect(explainElection(election!, script.entries, find).lines[0]).toMatchObject({
-      part: "end",
-      text: "n1, which led, went to probe: asked by an operator.",
-    });
-  });
+  expect(moves).not.toEqual([]);
+  expect(moves.filter(({ source, label, guard }) => reasonFor(top(source), label, guard) === undefined)).toEqual([]);
 });
 
 describe("filters", () => {

@@ -2,6 +2,7 @@
 import type { Json, TraceRecord } from "#protocol/trace";
 import { isTraceRecord } from "#transport/trace-field";
 import type { ChartDefinition, ChartState, ChartTransition } from "../chart/definition.ts";
+import type { Unlisted } from "../history/stream.ts";
 
 const outcomes = ["taken", "ignored", "failed", "stopped", "refused", "unsupported"] as const;
 /** What came of an event from the page. `refused`: the actor is inspected without controls. `unsupported`: Stately's client accepts no events. */
@@ -16,7 +17,15 @@ export type ApplicationFrame =
       readonly plain?: ChartDefinition | undefined;
     }
   /** A record names its machine by that key, and its actor as `parent/child`. `gap` counts records that were left out. */
-  | { readonly type: "records"; readonly records: readonly TraceRecord[]; readonly gap: number }
+  | {
+      readonly type: "records";
+      readonly records: readonly TraceRecord[];
+      readonly gap: number;
+      /** See `NodeNow.run`. */
+      readonly run?: string;
+      /** Present if it has changed. */
+      readonly unlisted?: Unlisted;
+    }
   | { readonly type: "sent"; readonly id: number; readonly outcome: SendOutcome };
 
 /** From the inspector: an event for an actor. */
@@ -92,9 +101,21 @@ const definition: FieldCheck = (one) => chart(one) && isTree(one as ChartDefinit
 /** Whether it is a list of named charts, as a recording holds it. */
 export const isChartList = listOf(shaped({ name: text, definition }));
 
+const optional =
+  (check: FieldCheck): FieldCheck =>
+  (one) =>
+    one === undefined || check(one);
+const unlisted = shaped<Unlisted>({ running: Number.isSafeInteger, finished: Number.isSafeInteger });
+
 const frames = [
   shaped({ type: oneOf("machine"), key: text, definition }),
-  shaped({ type: oneOf("records"), records: listOf(isTraceRecord), gap: Number.isSafeInteger }),
+  shaped({
+    type: oneOf("records"),
+    records: listOf(isTraceRecord),
+    gap: Number.isSafeInteger,
+    run: optional(text),
+    unlisted: optional(unlisted),
+  }),
   shaped({ type: oneOf("sent"), id: Number.isSafeInteger, outcome: oneOf(...outcomes) }),
 ];
 

@@ -60,8 +60,12 @@ export class Applications {
         for (const record of frame.records) {
           const machine = names.get(record.machine);
           const actor = `${machine}:${connected.prefix}${record.actor}`;
-          if (machine !== undefined) hub.add(hub.live.replay({ ...record, node, boot, machine, actor }, time));
+          if (machine !== undefined)
+            hub.add(hub.live.replay({ ...record, node, boot, machine, actor }, time, frame.run));
         }
+        if (frame.unlisted === undefined) return;
+        const { running, finished } = frame.unlisted;
+        hub.add([hub.live.note("unlisted", "", time, { unlisted: { node, running, finished } })]);
       },
       close: () => {
         this.#connected.delete(node);

@@ -1,6 +1,6 @@
 /** Remembers the actors of applications that have gone, so that a crash stays on the page with its chart. */
 import { nameOf } from "../history/active-state.ts";
-import type { ActorNow, LogEntry, StreamEntry } from "../history/stream.ts";
+import type { ActorNow, DeparturesData, LogEntry, NodeNow, StreamEntry } from "../history/stream.ts";
 import { annotationOf } from "./step-outcome.ts";
 import { isTask } from "./task-chart.ts";
 
@@ -18,10 +18,21 @@ export function byUrgency(failures: readonly LogEntry[], chosen: string): LogEnt
 }
 
 export class Departures {
-  #actors: readonly ActorNow[] = [];
-  #failures: readonly LogEntry[] = [];
+  #actors: readonly ActorNow[];
+  #failures: readonly LogEntry[];
+  readonly #runs: Map<string, string>;
 
-  /** The last failure of each departed actor, newest first. It stays when React mounts a successor of the same name. */
+  constructor({ actors, failures, runs }: DeparturesData = { actors: [], failures: [], runs: [] }) {
+    this.#actors = actors;
+    this.#failures = failures;
+    this.#runs = new Map(runs);
+  }
+
+  data(): DeparturesData {
+    return { actors: this.#actors, failures: this.#failures, runs: [...this.#runs] };
+  }
+
+  /** The last failure of each departed actor, newest first. It stays when React mounts a successor of the same name, but not when the application is loaded again. */
   get failures(): readonly LogEntry[] {
     return this.#failures;
   }
@@ -30,6 +41,7 @@ export class Departures {
   take(entry: StreamEntry, running: ReadonlyMap<string, ActorNow>): void {
     if (entry.what === "node" && entry.node.state === "gone")
       this.#keep([...running.values()].filter(({ node }) => node === entry.node.node));
+    if (entry.what === "node" && entry.node.state === "live") this.#arrive(entry.node);
     if (entry.what !== "record") return;
     const known = running.get(entry.record.actor);
     const name = nameOf(entry.record.actor);
@@ -43,6 +55,13 @@ export class Departures {
   beside(running: ReadonlyMap<string, ActorNow>): ActorNow[] {
     const failed = this.#actors.filter((one) => failureOf(one) !== undefined);
     return running.size > 0 ? failed : [...new Set([...failed, ...this.#actors])];
+  }
+
+  #arrive({ node, boot, run = boot }: NodeNow): void {
+    if (this.#runs.get(node) === run) return;
+    this.#runs.set(node, run);
+    this.#actors = this.#actors.filter((one) => one.node !== node);
+    this.#failures = this.#failures.filter(({ record }) => record.node !== node);
   }
 
   #keep(actors: readonly ActorNow[]): void {

@@ -4,6 +4,7 @@
  */
 import type { Json, TraceRecord } from "#protocol/trace";
 import { freeName } from "../history/active-state.ts";
+import { maxActors } from "./actor-limit.ts";
 import type { ApplicationFrame } from "./application-frames.ts";
 import { type ChartDefinition, type ChartTransition, definitionHash } from "../chart/definition.ts";
 import { isWithin } from "../chart/parts.ts";
@@ -26,7 +27,7 @@ interface RemoteActor {
   hasEnded: boolean;
 }
 
-const maxActors = 1000;
+const maxUnlisted = 1_000_000;
 const maxMailbox = 100;
 const maxText = 500;
 
@@ -46,6 +47,9 @@ export class StatelyClient {
   readonly #take: (frame: ApplicationFrame) => void;
   readonly #warn: (text: string) => void;
   readonly #actors = new Map<unknown, RemoteActor>();
+  /** The running actors that have found no room. */
+  readonly #unlisted = new Set<unknown>();
+  #finished = 0;
   #n = 0;
   #time = 0;
 
@@ -60,7 +64,9 @@ export class StatelyClient {
     if (type === "@xstate.actor") return this.#add(message);
     const actor = this.#actors.get(sessionId);
     if (actor === undefined) {
-      if (this.#actors.size < maxActors)
+      const hasEnded = isObject(snapshot) && snapshot["status"] !== "active";
+      if (hasEnded && this.#unlisted.delete(sessionId)) this.#tellUnlisted(1);
+      else if (this.#unlisted.size + this.#finished === 0)
         this.#warn(
           "Stately's client sent events of an actor that it has not announced: pass its `inspect` to createActor, or raise its maxDeferredEvents",
         );
@@ -82,8 +88,11 @@ export class StatelyClient {
   #add({ sessionId, parentId, name: given, definition: json, snapshot }: StatelyMessage): void {
     if (this.#actors.has(sessionId)) return;
     if (this.#actors.size >= maxActors) this.#forgetEnded();
-    if (this.#actors.size >= maxActors)
+    if (this.#actors.size >= maxActors) {
+      if (this.#unlisted.size < maxUnlisted) this.#unlisted.add(sessionId);
+      this.#tellUnlisted(0);
       return this.#warn(`Stately's client has more than ${maxActors} actors: the others are not shown`);
+    }
     const { definition, isComplete } = readStatelyChart(typeof json === "string" ? json : "{}");
     const parent = this.#actors.get(parentId);
     const own = shorten(typeof given === "string" && given !== "" ? given : definition.id, maxText).replaceAll(
@@ -118,7 +127,19 @@ export class StatelyClient {
   }
 
   #forgetEnded(): void {
-    for (const [id, actor] of this.#actors) if (actor.hasEnded) this.#remove(id, actor);
+    const ended = [...this.#actors].filter(([, actor]) => actor.hasEnded);
+    for (const [id, actor] of ended) this.#remove(id, actor);
+    if (ended.length > 0) this.#tellUnlisted(ended.length);
+  }
+
+  #tellUnlisted(newlyFinished: number): void {
+    this.#finished += newlyFinished;
+    this.#take({
+      type: "records",
+      records: [],
+      gap: 0,
+      unlisted: { running: this.#unlisted.size, finished: this.#finished },
+    });
   }
 
   #remove(id: unknown, actor: RemoteActor): void {

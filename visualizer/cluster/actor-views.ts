@@ -1,9 +1,10 @@
 /** The replies to the commands of the tab "Actors", as cli/inspect/actor-commands.ts sends them. */
 import type { ChartDefinition } from "../chart/definition.ts";
+import type { Standing } from "./actor-standing.ts";
 
 export const actorsPerPage = 100;
-/** These are the filters of `quorate actors list`: three statuses, `--failing` and `--dropped`. */
-export const actorFilters = ["all", "active", "done", "error", "failing", "dropped"] as const;
+/** These are the filters of `quorate actors list`: three statuses, `--failing` and `--dropped`. Each `Standing` follows. */
+export const actorFilters = ["all", "active", "done", "error", "failing", "dropped", "erred", "outdated"] as const;
 export type ActorFilter = (typeof actorFilters)[number];
 
 export interface StateCensus {
@@ -33,7 +34,7 @@ export interface ActorCensus {
   /** The number of actors that no page lists: those beyond the limit, and those of a later release. */
   readonly unlisted: number;
   /** One page of the actors that match the question, with its number and the number of all matches. */
-  readonly rows: readonly (ActorRow & { readonly isFailing: boolean })[];
+  readonly rows: readonly (ActorRow & { readonly isFailing: boolean; readonly standing?: Standing | undefined })[];
   readonly page: number;
   readonly matches: number;
   readonly due: number;

@@ -12,8 +12,8 @@ export interface Faults {
 
 export const faultless: Faults = { dead: [], paused: [], cuts: [], delayMs: 0, dropPercent: 0 };
 
-/** A node is `gone` if it is silent, and no known fault explains that. */
-export type NodeCondition = "live" | "gone" | "dead" | "paused" | "cut off";
+/** A node is `gone` if it is silent, and no known fault explains that. One that could not be asked is `not known`. */
+export type NodeCondition = "live" | "gone" | "not known" | "dead" | "paused" | "cut off";
 
 /** @param isHeard whether the inspector receives the node's trace. */
 export function conditionOf({ dead, paused, cuts }: Faults, node: string, isHeard: boolean): NodeCondition {

@@ -5,6 +5,7 @@
 import { nodeOf } from "#protocol/identifiers";
 import type { LocksReport } from "#protocol/trace";
 import { groupOf, locksMachine, membersPrefix, nameOf, placeOf, viewsOf } from "../history/active-state.ts";
+import { current, type Known, unknown } from "../history/known.ts";
 import type { ActorNow, NodeNow } from "../history/stream.ts";
 import { conditionOf, type Faults, faultsText, faultless, isRunning, largestGroup } from "./faults.ts";
 
@@ -18,6 +19,8 @@ export interface Sight {
   readonly lacks: string;
   /** Whether every node that runs has had the time to answer. */
   readonly isSettled: boolean;
+  /** Whether actors are missing, because there are more than the page can hold. */
+  readonly isCut?: boolean;
 }
 
 export type Leadership =
@@ -28,6 +31,8 @@ export type Leadership =
 
 /** `unknown` is a sentence. */
 export type KnownLocks = LocksReport | { readonly unknown: string };
+
+const amongTooMany = "among so many replicas";
 
 const epochOf = ({ context }: ActorNow): number => Number(context["epoch"]);
 
@@ -68,14 +73,26 @@ export class Knowledge {
   }
 
   leadership(ensemble: string): Leadership {
-    const { lacks, isSettled, nodes } = this.#sight;
+    const { lacks, isSettled, isCut, nodes } = this.#sight;
     const peer = this.leaders.get(ensemble);
     if (peer !== undefined) return { kind: "led", peer };
     if (lacks !== "") return { kind: "unknown", why: `without ${lacks}` };
     const own = this.members.get(ensemble) ?? [];
     const hasTold = (node: string): boolean =>
       nodes.get(node)?.state === "gone" || this.peersOf(ensemble).some((one) => one.node === node);
-    return isSettled || (own.length > 0 && own.every(hasTold)) ? { kind: "none" } : { kind: "unknown", why: "yet" };
+    if (own.length > 0 && own.every(hasTold)) return { kind: "none" };
+    if (isCut === true) return { kind: "unknown", why: amongTooMany };
+    return isSettled ? { kind: "none" } : { kind: "unknown", why: "yet" };
+  }
+
+  /** Returns the actors of a machine that have this owner. */
+  actorsOf(machine: string, group: string): Known<readonly ActorNow[]> {
+    const { lacks, isSettled, isCut, nodes, actors } = this.#sight;
+    if (lacks !== "") return unknown(`without ${lacks}`);
+    const own = [...actors.values()].filter((one) => one.machine === machine && groupOf(one.actor) === group);
+    if (own.length === 0 && isCut === true) return unknown(amongTooMany);
+    const isHeard = isSettled || [...nodes.values()].some(({ state }) => state === "live");
+    return own.length > 0 || isHeard ? current(own) : unknown("yet");
   }
 
   /** Returns the most members that run and reach each other, or undefined if that says nothing about their votes. */

@@ -58,3 +58,13 @@ export function factRows(
     return { term, cells: texts.map((text) => ({ text, differs: text !== undefined && differs(text) })) };
   });
 }
+
+/**
+ * Returns for each branch of an exchange the keys that it has brought, `=` if it is equal, or an empty text if it has not
+ * been compared. Recordings up to 0.9.0 have no branches, and nodes of 0.10.0 do not say whether they have compared them.
+ */
+export function branchesOf({ branches, isCompared }: ActorNow["context"]): (number | "=" | "")[] {
+  if (!Array.isArray(branches)) return [];
+  const equal = (isCompared ?? branches.some((keys) => keys !== null)) === true ? "=" : "";
+  return branches.map((keys) => (keys === null ? equal : Number(keys)));
+}

@@ -3,9 +3,19 @@
  * sent it to the lane that it reached. Rows are ordered by cause: what was sent stands above what was received, whatever
  * reached the inspector first; no clock is asked.
  */
-import { Causes, isMessageRecord, isReceipt, receivedKind, receivedName, sentBy, sentName } from "./causes.ts";
+import { parseShard } from "#protocol/cluster/keyspace";
+import {
+  Causes,
+  isMessageRecord,
+  isReceipt,
+  receivedKind,
+  receivedName,
+  sentBy,
+  type SentMessage,
+  sentName,
+} from "./causes.ts";
 import { groupOfRecord, isMove, messageMachine, placeOf } from "../history/active-state.ts";
-import type { StreamEntry, LogEntry } from "../history/stream.ts";
+import type { Fate, LineQuery, StreamEntry, LogEntry } from "../history/stream.ts";
 
 export interface SequenceRow {
   readonly entry: StreamEntry;
@@ -45,32 +55,13 @@ export function isRoutine(entry: StreamEntry): boolean {
   return isSilent && sentBy(entry).every((sent) => heartbeats.has(sent.kind));
 }
 
-/**
- * `isWanted` chooses the entries, told the group that each belongs to; the order comes from all of them. Before the serial
- * `wholeFrom` only moves are there: that no receipt of a message is among them says nothing.
- */
-export function sequenceOf(
-  entries: readonly StreamEntry[],
-  isWanted: (entry: StreamEntry, group: string) => boolean,
-  wholeFrom = 0,
-): Sequence {
-  const rows: SequenceRow[] = [];
-  const lanes = new Set<string>();
-  const ordered = causalOrder(entries);
-  const requests = requestsOf(ordered);
-  const clients = clientsOf(ordered);
-  const seen = receipts(ordered);
-  for (const entry of ordered) {
-    const request = isMessageRecord(entry) ? requests.get(requestName(entry)) : undefined;
-    const group = request?.ensemble ?? (entry.what === "record" ? groupOfRecord(entry.record) : "");
-    if (!isWanted(entry, group)) continue;
-    const made = isMessageRecord(entry) ? messageRows(entry, request?.op ?? "", clients) : rowsOf(entry, seen);
-    for (const row of made) {
-      if (row.isUnseen && entry.serial < wholeFrom) continue;
-      rows.push(row);
-      for (const lane of [row.from, row.to]) if (lane !== "") lanes.add(lane);
-    }
-  }
+/** Tells what has become of the message with this index among those that a step has sent. */
+export type Fates = (entry: LogEntry, sent: SentMessage, index: number) => Fate;
+
+export function sequenceOf(entries: readonly StreamEntry[], fates: Fates = new Receipts(entries).fateOf): Sequence {
+  const rows = causalOrder(entries).flatMap((entry) => rowsOf(entry, fates));
+  const lanes = new Set(rows.flatMap(({ from, to }) => [from, to]).filter(Boolean));
+  const clients = clientsOf(entries);
   const sorted = [...lanes].sort();
   const isClient = (lane: string): boolean => clients.has(lane);
   // Nodes first: each command of a shell is a client of its own, and many would push the nodes out of sight.
@@ -143,54 +134,38 @@ export function causalOrder(entries: readonly StreamEntry[]): StreamEntry[] {
   return ordered;
 }
 
-interface Receipts {
-  /** Messages that some step names as its cause: drawn there. */
-  readonly taken: ReadonlySet<string>;
-  /** Messages that were answered, whatever took them. */
-  readonly answered: ReadonlySet<string>;
-}
+/** The messages that steps have received or seen answered. */
+export class Receipts {
+  /** A message that some step names as its cause is drawn there. */
+  readonly #taken = new Set<string>();
+  readonly #answered = new Set<string>();
 
-function receipts(entries: readonly StreamEntry[]): Receipts {
-  const taken = new Set<string>();
-  const answered = new Set<string>();
-  for (const entry of entries) {
-    if (entry.what !== "record") continue;
-    const { record } = entry;
-    if (record.cause !== "") taken.add(receivedName(entry));
-    const { from, req } = record.data;
-    if (record.event === "reply" && typeof from === "string" && typeof req === "number")
-      answered.add(`${messageName(entry, req)}>${laneOf(from)}`);
+  constructor(entries: readonly StreamEntry[] = []) {
+    for (const entry of entries) this.add(entry);
   }
-  return { taken, answered };
-}
 
-interface Request {
-  readonly op: string;
-  readonly ensemble: string;
-}
-
-function requestName({ record }: LogEntry): string {
-  const { event, node, data } = record;
-  return `${node} ${JSON.stringify([event === "response" ? data["to"] : data["from"], data["req"] ?? 0])}`;
-}
-
-/** Answers name neither what was asked nor of which ensemble: their requests do. */
-function requestsOf(entries: readonly StreamEntry[]): ReadonlyMap<string, Request> {
-  const requests = new Map<string, Request>();
-  for (const entry of entries) {
-    if (!isMessageRecord(entry) || entry.record.event !== "request") continue;
-    const { op, ensemble } = entry.record.data;
-    requests.set(requestName(entry), {
-      op: typeof op === "string" ? op : "",
-      ensemble: typeof ensemble === "string" ? ensemble : "",
-    });
+  add(entry: StreamEntry): void {
+    if (entry.what !== "record") return;
+    const { machine, event, cause, data } = entry.record;
+    // Of the messages that no chart takes, charts send only fetches.
+    if (machine === messageMachine && event !== "fetch" && data["body"] !== "objects") return;
+    if (cause !== "") this.#taken.add(receivedName(entry));
+    const { from, req } = data;
+    if (event === "reply" && typeof from === "string" && typeof req === "number")
+      this.#answered.add(messageName(entry, req, from));
   }
-  return requests;
+
+  readonly fateOf: Fates = (entry, sent, index) => {
+    const told = entry.fates?.[index] ?? "unseen";
+    if (told === "taken" || this.#taken.has(sentName(entry, sent))) return "taken";
+    return this.#answered.has(messageName(entry, sent.req, sent.to)) ? "answered" : told;
+  };
 }
 
 // ---------------------------------------------------------------------------------------------------------------- rows
 
-function rowsOf(entry: StreamEntry, seen: Receipts): SequenceRow[] {
+/** Returns the rows of one entry. Only the arrows of the messages that it has sent depend on other entries. */
+export function rowsOf(entry: StreamEntry, fates: Fates = () => "unseen"): SequenceRow[] {
   const plain = { entry, isHeartbeat: false, isUnseen: false };
   if (entry.what === "node") {
     const { node, state } = entry.node;
@@ -202,6 +177,7 @@ function rowsOf(entry: StreamEntry, seen: Receipts): SequenceRow[] {
   }
   if (entry.what === "note") return [{ ...plain, from: "", to: "", kind: "other", label: entry.text }];
   const { record } = entry;
+  if (record.machine === messageMachine) return [messageRow(entry)];
   const moved = isMove(record);
   const rows: SequenceRow[] = [];
   const sender = record.cause === "" ? "" : record.cause.slice(0, record.cause.lastIndexOf(":"));
@@ -223,11 +199,11 @@ function rowsOf(entry: StreamEntry, seen: Receipts): SequenceRow[] {
     const label = `${record.machine === "peer" ? "" : `${record.machine}: `}${placeOf(record.before)} → ${to}`;
     rows.push({ ...plain, from: record.node, to: record.node, kind: "move", label });
   }
-  for (const sent of sentBy(entry)) {
-    const { to, req, kind } = sent;
+  for (const [index, sent] of sentBy(entry).entries()) {
+    const { to, kind } = sent;
     const lane = laneOf(to);
-    const name = `${messageName(entry, req)}>${lane}`;
-    if (lane === record.node || seen.taken.has(sentName(entry, sent))) continue;
+    const fate = fates(entry, sent, index);
+    if (lane === record.node || fate === "taken") continue;
     // The first question of an exchange is listed with the step of its reply.
     rows.splice(kind === "exchange" ? 0 : rows.length, 0, {
       ...plain,
@@ -236,33 +212,31 @@ function rowsOf(entry: StreamEntry, seen: Receipts): SequenceRow[] {
       kind: "message",
       label: kind,
       isHeartbeat: heartbeats.has(kind),
-      isUnseen: !seen.answered.has(name),
+      isUnseen: fate === "unseen",
     });
   }
   return rows;
 }
 
-function messageName({ record }: LogEntry, req: number): string {
-  return `${groupOfRecord(record)} ${record.node}:${req}`;
+function messageName({ record }: LogEntry, req: number, receiver: string): string {
+  return `${groupOfRecord(record)} ${record.node}:${req}>${laneOf(receiver)}`;
 }
 
-/** K/V messages. A node's manager looks at the root ensemble all the time, as a client does. Clients renew sessions and watches as often. */
-function messageRows(entry: LogEntry, op: string, clients: ReadonlySet<string>): SequenceRow[] {
+/** A K/V message. The nodes' managers read the root ensemble all the time, and clients renew sessions and watches as often. */
+function messageRow(entry: LogEntry): SequenceRow {
   const { event, data } = entry.record;
   const text = (name: string): string => (typeof data[name] === "string" ? data[name] : "");
-  const asker = event === "request" ? text("from") : event === "response" ? text("to") : null;
-  return [
-    {
-      entry,
-      from: laneOf(text("from")),
-      to: laneOf(text("to")),
-      kind: "message",
-      label: kvLabel(event, op, text).trim(),
-      isHeartbeat:
-        op === "renew" || op === "watch" || (asker !== null && !clients.has(asker) && (op === "get" || op === "")),
-      isUnseen: false,
-    },
-  ];
+  const op = text("op");
+  return {
+    entry,
+    from: laneOf(text("from")),
+    to: laneOf(text("to")),
+    kind: "message",
+    // The keys of locks begin with a character that no font has.
+    label: kvLabel(event, op, text).replace("\0", "").trim(),
+    isHeartbeat: op === "renew" || op === "watch" || (op === "get" && text("ensemble") === "root"),
+    isUnseen: false,
+  };
 }
 
 function kvLabel(event: string, op: string, text: (name: string) => string): string {
@@ -291,8 +265,12 @@ function messageLabel(kind: string, { data }: LogEntry["record"]): string {
   return typeof epoch === "number" && epoch > 0 ? `${kind} (epoch ${epoch})` : kind;
 }
 
-/** Whether a row belongs to one of these ensembles; messages of nobody's and what is no record belong to all. */
-export function isOfGroup(entry: StreamEntry, own: string, groups: readonly string[]): boolean {
-  if (entry.what !== "record" || groups.includes("")) return true;
-  return own === "" ? entry.record.machine === "messages" : groups.includes(own);
+/** Whether an entry belongs to an ensemble or a keyspace. The ring's messages, and what is no record, belong to all. */
+export function isOfOwner(entry: StreamEntry, { name, isKeyspace }: NonNullable<LineQuery["owner"]>): boolean {
+  if (entry.what !== "record" || name === "") return true;
+  const { machine, event, data } = entry.record;
+  const own = groupOfRecord(entry.record);
+  // A response without an operation is that of an older node to a request that it has not traced.
+  if (own === "") return machine === messageMachine && (event !== "response" || "op" in data);
+  return own === name || (isKeyspace && parseShard(own)?.keyspace === name);
 }

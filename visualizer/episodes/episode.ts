@@ -1,39 +1,42 @@
 /** An episode is a view of the history: the steps of one chart that have one cause and one result. */
+import { placeOf } from "../history/active-state.ts";
 import type { LogEntry, PutOutcome } from "../history/stream.ts";
 
 export interface Episode {
+  /** The serial of the entry at which the server has found it. Steps that a person has chosen have none. */
+  readonly id?: number;
+  /** Rises when late steps or a better cause have arrived. */
+  readonly revision?: number;
   /** `return` is a peer's way back to its leader, and `log` is any steps that a person has chosen. */
   readonly kind: "put" | "election" | "return" | "exchange" | "join" | "leave" | "members" | "request" | "log";
-  /** The record of its result. It identifies the episode, and gives its chart, ensemble, node and time. */
+  /** The record of its result, which gives its chart, ensemble, node and time. */
   readonly end: LogEntry;
   readonly title: string;
   /** Its cause and its result. */
   readonly sentence: string;
   /** Its records, in order within each actor. */
   readonly steps: readonly LogEntry[];
-  /** The node that led before an election, if the winner followed it until then. */
-  readonly formerLeader?: string;
+  /** The node that led before an election. */
+  readonly formerLeader?: string | undefined;
   /** How a put has ended, and why if it has failed. */
   readonly put?: PutOutcome & { readonly reason: string };
 }
 
-/** Splits records into runs that each end with one for which `isLast` holds. An unfinished run is left out. */
-export function runsOf(entries: readonly LogEntry[], isLast: (entry: LogEntry) => boolean): Run[] {
-  const runs: Run[] = [];
-  let from = 0;
-  for (const [at, end] of entries.entries()) {
-    if (!isLast(end)) continue;
-    runs.push({ start: entries[from]!, end, steps: entries.slice(from, at + 1) });
-    from = at + 1;
-  }
-  return runs;
-}
+export type KeptEpisode = Episode & { readonly id: number };
+
+/** Names an episode as it is now, so that a page can say which ones it has. */
+export const versionOf = ({ id, revision }: Episode): string => `${id}.${revision}`;
 
 /** Consecutive records of one actor. */
 export interface Run {
   readonly start: LogEntry;
   readonly end: LogEntry;
   readonly steps: readonly LogEntry[];
+}
+
+/** Whether a peer's search for a leader begins with this step. */
+export function beginsWay({ record }: LogEntry): boolean {
+  return ["following", "leading", "setup"].includes(placeOf(record.before));
 }
 
 /** Formats the duration of a run, by its node's own clock. */

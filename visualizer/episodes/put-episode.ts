@@ -3,42 +3,39 @@ import { nodeOf } from "#protocol/identifiers";
 import { areConnected, faultsText, isRunning, listText } from "../cluster/faults.ts";
 import type { LogEntry, PutOutcome, TimelineMark } from "../history/stream.ts";
 import { type Circumstances, circumstancesAt } from "./circumstances.ts";
-import { type Episode, spanText, textsIn } from "./episode.ts";
+import { type KeptEpisode, spanText, textsIn } from "./episode.ts";
 import { getSentence, stepsOfGet } from "./get-episode.ts";
 import { tallyOf, viewsIn } from "./tally.ts";
 
-const maxPuts = 5;
-
-export function putEpisodes(
+/** @returns undefined until the trace has the call's messages. */
+export function putEpisode(
+  mark: TimelineMark,
   messages: readonly LogEntry[],
   marks: readonly TimelineMark[],
   membersOf: (ensemble: string) => readonly string[],
-): Episode[] {
-  const noted = marks.flatMap((mark) => (mark.put === undefined ? [] : [{ mark, put: mark.put }]));
-  return noted.slice(-maxPuts).flatMap(({ mark, put }): Episode[] => {
-    const own = messages.filter(({ record }) => record.data["followed"] === put.key);
-    const isGet = put.op === "get";
-    const steps = !isGet ? lastAttempt(own) : put.code === "ok" ? stepsOfGet(own) : [];
-    const round = steps.find(({ record }) => record.event === (isGet ? "witnesses" : "replicate"));
-    const views = round === undefined ? [membersOf(put.ensemble)] : viewsIn(round.record.data["views"]);
-    const end = outcomeEntry(mark, put, views);
-    if (put.code !== "ok") {
-      const reason = failureReason(put, views[0] ?? [], round?.record.node, circumstancesAt(marks, mark.serial));
-      const title = `A ${isGet ? "get from" : "put to"} ${put.ensemble} ${put.code === "UNKNOWN_OUTCOME" ? "was not confirmed" : "failed"}`;
-      return [{ kind: "put", end, steps, title, sentence: `${title}: ${reason}.`, put: { ...put, reason } }];
-    }
-    if (isGet) {
-      const [title, sentence] = [`A get from ${put.ensemble}`, getSentence(put.ensemble, put.tookMs, steps)];
-      return round === undefined ? [] : [{ kind: "put", end, steps, title, sentence, put: { ...put, reason: "" } }];
-    }
-    const response = steps.findIndex(({ record }) => record.event === "response" && record.data["code"] === "ok");
-    const tally = tallyOf(views, steps.slice(0, response).flatMap(voterIn), "");
-    // The client has its response before the inspector has the leader's trace.
-    if (response === -1 || round === undefined || tally === undefined) return [];
-    const title = `A put to ${put.ensemble} reached its quorum`;
-    const sentence = `A put to ${put.ensemble} was confirmed in ${spanText(put.tookMs)}, once ${tally.voters.length} of ${tally.of} had it on disk.`;
-    return [{ kind: "put", end, steps, title, sentence, put: { ...put, reason: "" } }];
+): KeptEpisode | undefined {
+  const { put, serial: id } = mark;
+  if (put === undefined) return undefined;
+  const own = messages.filter(({ record }) => record.data["followed"] === put.key);
+  const isGet = put.op === "get";
+  const steps = !isGet ? lastAttempt(own) : put.code === "ok" ? stepsOfGet(own) : [];
+  const round = steps.find(({ record }) => record.event === (isGet ? "witnesses" : "replicate"));
+  const views = round === undefined ? [membersOf(put.ensemble)] : viewsIn(round.record.data["views"]);
+  const told = (title: string, sentence: string, reason = ""): KeptEpisode => ({
+    ...{ id, kind: "put", end: outcomeEntry(mark, put, views), steps },
+    ...{ title, sentence, put: { ...put, reason } },
   });
+  if (put.code !== "ok") {
+    const reason = failureReason(put, views[0] ?? [], round?.record.node, circumstancesAt(marks, mark.serial));
+    const title = `A ${isGet ? "get from" : "put to"} ${put.ensemble} ${put.code === "UNKNOWN_OUTCOME" ? "was not confirmed" : "failed"}`;
+    return told(title, `${title}: ${reason}.`, reason);
+  }
+  if (isGet) return round && told(`A get from ${put.ensemble}`, getSentence(put.ensemble, put.tookMs, steps));
+  const response = steps.findIndex(({ record }) => record.event === "response" && record.data["code"] === "ok");
+  const tally = tallyOf(views, steps.slice(0, response).flatMap(voterIn), "");
+  if (response === -1 || round === undefined || tally === undefined) return undefined;
+  const sentence = `A put to ${put.ensemble} was confirmed in ${spanText(put.tookMs)}, once ${tally.voters.length} of ${tally.of} had it on disk.`;
+  return told(`A put to ${put.ensemble} reached its quorum`, sentence);
 }
 
 /** Returns the node whose vote a leader's record counts, if it counts one. */

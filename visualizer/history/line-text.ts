@@ -4,6 +4,7 @@ import type { ActorNames } from "../application/actor-names.ts";
 import { annotationOf, childErrorOf, isIgnored, refusingGuards } from "../application/step-outcome.ts";
 import type { ChartDefinition, ChartTransition } from "../chart/definition.ts";
 import { eventName } from "../chart/wording.ts";
+import { rowsOf } from "../cluster/sequence.ts";
 import { boxesOf, isMove, nameOf, placeOf } from "./active-state.ts";
 import type { MachineChart, StreamEntry } from "./stream.ts";
 import { gapText } from "./world.ts";
@@ -79,6 +80,16 @@ export class LineText {
       case "note":
         return entry.text;
     }
+  }
+
+  /** Returns all that the log and the sequence show of an entry. */
+  searched(entry: StreamEntry): string {
+    const labels = this.names === undefined ? rowsOf(entry).map(({ label }) => label) : [];
+    if (entry.what !== "record") return [this.entry(entry), ...labels].join("\n");
+    const { record } = entry;
+    const way = this.way(record);
+    const shown = this.names === undefined ? `${record.machine}: ${way}` : `${this.event(record)}: ${way}`;
+    return [this.entry(entry) + this.guard(record), shown, ...labels].join("\n");
   }
 
   /** Describes the step of an application: its change of state, a failure, or why its event had no effect. */

@@ -10,12 +10,14 @@ import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
 import type { TraceRecord } from "#protocol/trace";
 import { isChartList } from "../application/application-frames.ts";
+import type { ChronicleData } from "../episodes/chronicle.ts";
 import { chartDefinition } from "../chart/definition.ts";
 import { LiveState } from "../server/live-state.ts";
 import { releasedCharts } from "../released-charts/releases.ts";
 import {
   type Definitions,
   type Delta,
+  type DeparturesData,
   type HelloFrame,
   simulatedCluster,
   type SnapshotFrame,
@@ -28,6 +30,15 @@ export interface Recording {
   /** The charts as they were when it was recorded; null if they are those of this version. */
   readonly definitions: Definitions | null;
 }
+
+/** Ends a recording with what has outlasted its first entry. Releases up to 0.10.0 write none. */
+interface FactsFrame {
+  readonly type: "facts";
+  readonly chronicle: ChronicleData;
+  readonly departures: DeparturesData;
+}
+
+type RecordedFrame = HelloFrame | Definitions | SnapshotFrame | Delta | FactsFrame;
 
 interface RecordedViolation {
   readonly judge: string;
@@ -139,7 +150,7 @@ class RecordingReader {
   take(value: unknown): void {
     const { type, actor } = (value ?? {}) as { type?: unknown; actor?: unknown };
     if (this.#kind === "unknown") this.#kind = typeof type === "string" ? "frames" : "records";
-    if (this.#kind === "frames") return this.#frame(value as HelloFrame | Definitions | SnapshotFrame | Delta);
+    if (this.#kind === "frames") return this.#frame(value as RecordedFrame);
     if (typeof actor !== "string") throw new Error("this is neither a trace record nor a frame of the inspector");
     return this.#record(value as TraceRecord);
   }
@@ -154,23 +165,28 @@ class RecordingReader {
     };
   }
 
-  #frame(frame: HelloFrame | Definitions | SnapshotFrame | Delta): void {
+  #frame(frame: RecordedFrame): void {
     if (this.#hello === null && frame.type !== "hello") throw new Error("it does not begin like a recording");
     switch (frame.type) {
       case "hello":
         if (frame.version !== streamVersion)
           throw new Error(`it is of version ${frame.version}, this inspector plays version ${streamVersion}`);
         this.#hello = frame;
+        this.#live.isOfApplications = frame.cluster === "";
         return;
       case "definitions":
         this.#definitions = { ...frame, machines: chartsIn(frame) };
         return;
       case "snapshot":
         this.#live.retention.begin(frame.base);
+        this.#live.chronicle.begin(frame.base);
         for (const entry of frame.entries) this.#live.restore(entry);
         return;
       case "delta":
         for (const entry of frame.entries) this.#live.restore(entry);
+        return;
+      case "facts":
+        this.#live.adopt(frame);
         return;
     }
   }
@@ -216,7 +232,7 @@ class CommonTime {
 
 /** The lines of a recording of everything that the inspector still has. */
 export function* recordingLines(hello: HelloFrame, definitions: Definitions, live: LiveState): Generator<string> {
-  const line = (frame: HelloFrame | Definitions | SnapshotFrame | Delta): string => `${JSON.stringify(frame)}\n`;
+  const line = (frame: RecordedFrame): string => `${JSON.stringify(frame)}\n`;
   yield line({ ...hello, mode: "recording", controls: false, commands: [], counts: "" });
   yield line(definitions);
   const { serial, retention } = live;
@@ -233,4 +249,6 @@ export function* recordingLines(hello: HelloFrame, definitions: Definitions, liv
     else yield line({ type: "delta", ...common });
     isFirst = false;
   }
+  if (retention.first > 1)
+    yield line({ type: "facts", chronicle: live.chronicle.data(), departures: live.departures.data() });
 }

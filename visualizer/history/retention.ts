@@ -3,6 +3,7 @@
  * so that a page can ask for any piece of the past and a recording can be saved.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
+import { isHeadline } from "./lines.ts";
 import type { StreamEntry, WorldData } from "./stream.ts";
 import { countWithoutTasks } from "./task-entries.ts";
 import { InspectedState } from "./world.ts";
@@ -22,6 +23,7 @@ interface EntryBlock {
   readonly packed: Buffer;
   /** The number of entries that count towards the capacity. */
   readonly counted: number;
+  readonly hasHeadlines: boolean;
   /** Highest and lowest record number by `node boot`. */
   readonly numbers: ReadonlyMap<string, readonly [number, number]>;
 }
@@ -78,6 +80,7 @@ export class Retention {
     for (const actor of base.actors) this.#world.actors.set(actor.actor, actor);
     this.#world.faults = base.faults;
     this.#world.remembered = base.remembered ?? [];
+    this.#world.isCut = base.isCut === true;
     this.#openBase = this.#world.data();
   }
 
@@ -127,9 +130,14 @@ export class Retention {
     return 0;
   }
 
-  /** The blocks that have entries after a serial, newest first. */
-  *newestAfter(serial: number): Generator<{ readonly base: WorldData; readonly entries: readonly StreamEntry[] }> {
-    const blocks = this.#blocks.filter(({ last }) => last > serial).reverse();
+  /** The blocks that have entries after a serial, newest first. Most blocks of a quiet cluster have no headline. */
+  *newestAfter(
+    serial: number,
+    needsHeadlines = false,
+  ): Generator<{ readonly base: WorldData; readonly entries: readonly StreamEntry[] }> {
+    const blocks = this.#blocks
+      .filter(({ last, hasHeadlines }) => last > serial && (hasHeadlines || !needsHeadlines))
+      .reverse();
     yield { base: this.#openBase, entries: [...this.#open] };
     for (const block of blocks) yield { base: block.base, entries: unseal(block) };
   }
@@ -157,6 +165,7 @@ function seal(entries: readonly StreamEntry[], base: WorldData): EntryBlock {
     base,
     packed: deflateRawSync(JSON.stringify(entries), { level: 1 }),
     counted: countWithoutTasks(entries),
+    hasHeadlines: entries.some(isHeadline),
     numbers,
   };
 }

@@ -36,6 +36,19 @@ interface EntryBase {
 export interface LogEntry extends EntryBase {
   readonly what: "record";
   readonly record: TraceRecord;
+  /** The actor's context before this record, if the record that had it was left out of a burst. */
+  readonly before?: TraceRecord["context"];
+  /** In the answer to a search: what has become of each message that the step has sent. */
+  readonly fates?: readonly Fate[];
+}
+
+/** `taken`: a step of the receiver names the message. `answered`: none does, but a reply has come. */
+export type Fate = "taken" | "answered" | "unseen";
+
+/** The actors of an application that it does not report, because it has too many. */
+export interface Unlisted {
+  readonly running: number;
+  readonly finished: number;
 }
 
 /** A node appeared, was restarted or went. A node that went takes its actors with it. */
@@ -67,13 +80,15 @@ export interface NoteDetails {
   /** All faults that are in force from now on, in a note of the kind `faults`. */
   readonly faults?: Faults;
   readonly put?: PutOutcome;
+  /** In a note of the kind `unlisted`. */
+  readonly unlisted?: Unlisted & { readonly node: string };
 }
 
 /** What a judge found in a recording, or a person did with the page's controls. */
 export interface NoteEntry extends EntryBase, NoteDetails {
   readonly what: "note";
-  /** Before a `lapse`, nobody has watched for a while, so nothing is known of the nodes that were live. */
-  readonly kind: "violation" | "command" | "faults" | "lapse";
+  /** At a `lapse` the trace has a hole, because nobody watched or NATS was lost. Nothing is known of the nodes that were live. */
+  readonly kind: "violation" | "command" | "faults" | "lapse" | "unlisted";
   readonly text: string;
 }
 
@@ -93,6 +108,9 @@ export interface NodeNow {
   readonly boot: string;
   /** `gone` after `silenceMs` without a sign of life. */
   readonly state: "live" | "gone";
+  /** Names an application's process or page load, which can connect several times. Absent up to release 0.10.0. */
+  readonly run?: string | undefined;
+  readonly unlisted?: Unlisted;
 }
 
 /** Where one actor is. */
@@ -115,15 +133,25 @@ export interface WorldData {
   readonly actors: readonly ActorNow[];
   /** Absent until `quorate up` has reported a fault. */
   readonly faults?: Faults;
-  /** The last reports of silent nodes on the cluster's members and elections. Absent up to release 0.9.0. */
+  /** The last reports of silent nodes on the cluster's members. Absent up to release 0.9.0. */
   readonly remembered?: readonly ActorNow[];
+  /** Whether actors are missing, because there were too many. */
+  readonly isCut?: boolean;
+}
+
+/** What is kept of the actors of applications that have gone. */
+export interface DeparturesData {
+  readonly actors: readonly ActorNow[];
+  readonly failures: readonly LogEntry[];
+  /** The last `NodeNow.run` of each application. */
+  readonly runs: readonly (readonly [node: string, run: string])[];
 }
 
 /** A moment worth finding again on the timeline. */
 export interface TimelineMark extends NoteDetails {
   readonly serial: number;
   readonly time: number;
-  readonly kind: "leader" | "node" | "gap" | Exclude<NoteEntry["kind"], "lapse">;
+  readonly kind: "leader" | "node" | "gap" | Exclude<NoteEntry["kind"], "lapse" | "unlisted">;
   readonly text: string;
   /** The ensemble it belongs to; empty for nobody's. */
   readonly group: string;
@@ -216,9 +244,11 @@ export interface SnapshotFrame {
   readonly base: WorldData;
   /** The newest entries, without holes. */
   readonly entries: readonly StreamEntry[];
-  /** The milestones before those, for the log and the episodes. */
+  /** The milestones before those, which the log shows until its search has ended. */
   readonly moves: readonly LogEntry[];
   readonly marks: readonly TimelineMark[];
+  /** The actors of applications that have gone, as of `serial`. */
+  readonly departures?: DeparturesData;
 }
 
 export interface Delta {
@@ -227,6 +257,8 @@ export interface Delta {
   readonly first: number;
   /** The time of the entry `first`. Recordings do not have it. */
   readonly firstTime?: number;
+  /** Rises when the chronicle has changed. Recordings do not have it. */
+  readonly revision?: number;
   readonly link: LinkState;
   readonly entries: readonly StreamEntry[];
 }
@@ -254,8 +286,10 @@ export interface Found {
   readonly serial: number;
   /** The newest matches, oldest first. */
   readonly entries: readonly StreamEntry[];
-  /** Whether older matches were left out. */
-  readonly isCut: boolean;
+  /** The serial of the newest match that was left out, or 0. */
+  readonly older: number;
+  /** The number of messages since then that nodes have only counted. */
+  readonly untold: number;
 }
 
 /** How often each thing of each machine was seen since the inspector began to watch. */
@@ -324,6 +358,23 @@ export interface LineQuery {
   readonly lists: "moves" | "steps" | "messages" | "heartbeats";
   /** The log beside a cluster's chart has only the lines of that machine and of one owner. */
   readonly chart?: { readonly machine: string; readonly group: string };
+  /** The sequence has only the messages of this ensemble, or of the shards of this keyspace. */
+  readonly owner?: { readonly name: string; readonly isKeyspace: boolean };
+  /** Whether the sequence also has the inner steps of machines that send no messages. */
+  readonly hasAllMachines?: boolean;
+  /** Leaves out the entries after this serial. */
+  readonly upTo?: number | undefined;
+}
+
+/** The episodes and elections for a page that shows this ensemble. episodes/chronicle-view.ts has the answer. */
+export interface AskChronicle {
+  readonly type: "chronicle";
+  readonly id: number;
+  readonly ensemble: string;
+  /** The serial of the shown moment, unless that is the present. */
+  readonly upTo?: number | undefined;
+  /** The `versionOf` each episode that the page has. */
+  readonly have: readonly string[];
 }
 
 export interface AskCounts {
@@ -358,4 +409,4 @@ export interface AskMermaid {
 /** What a page may send at once: a put of a small value. */
 export const maxPageFrameBytes = 8192;
 
-export type PageFrame = AskLayout | AskMermaid | AskWindow | AskSearch | AskCounts | CommandFrame;
+export type PageFrame = AskLayout | AskMermaid | AskWindow | AskSearch | AskChronicle | AskCounts | CommandFrame;

@@ -1,19 +1,10 @@
 /** The world at one moment, and how an entry changes it: the one place that folds entries. Shared by the server and the page. */
-import {
-  groupOf,
-  isElection,
-  isMove,
-  leaderChangesPrefix,
-  locksMachine,
-  membersPrefix,
-  messageMachine,
-} from "./active-state.ts";
+import { groupOf, isElection, isMove, locksMachine, membersPrefix, messageMachine } from "./active-state.ts";
 import type { ActorNow, StreamEntry, LogEntry, TimelineMark, NodeNow, NoteEntry, WorldData } from "./stream.ts";
 import type { Faults } from "../cluster/faults.ts";
 import { isTask } from "../application/task-chart.ts";
 
-const maxActors = 4096;
-const maxRemembered = 32;
+export const maxActors = 4096;
 
 export class InspectedState {
   readonly nodes: Map<string, NodeNow>;
@@ -21,6 +12,8 @@ export class InspectedState {
   faults: Faults | undefined;
   /** What silent nodes have last reported. It is old, and stands in only where no node answers. */
   remembered: readonly ActorNow[];
+  /** Whether an actor has found no room. */
+  isCut: boolean;
   /** This flag saves a full world without tasks a search at each record. */
   #mayHaveTasks = true;
 
@@ -29,15 +22,17 @@ export class InspectedState {
     this.actors = new Map(data.actors.map((actor) => [actor.actor, actor]));
     this.faults = data.faults;
     this.remembered = data.remembered ?? [];
+    this.isCut = data.isCut === true;
   }
 
   data(): WorldData {
-    const { faults, remembered } = this;
+    const { faults, remembered, isCut } = this;
     return {
       nodes: [...this.nodes.values()],
       actors: [...this.actors.values()],
       ...(faults && { faults }),
       ...(remembered.length > 0 && { remembered }),
+      ...(isCut && { isCut }),
     };
   }
 
@@ -57,9 +52,12 @@ export class InspectedState {
     return known !== undefined && isSameList(known.at, record.after) && isSameData(known.context, record.context);
   }
 
-  #takeNote({ faults, kind }: NoteEntry): void {
+  #takeNote({ faults, kind, unlisted }: NoteEntry): void {
     this.faults = faults ?? this.faults;
+    const node = this.nodes.get(unlisted?.node ?? "");
+    if (node !== undefined && unlisted !== undefined) this.nodes.set(node.node, { ...node, unlisted });
     if (kind !== "lapse") return;
+    this.isCut = false;
     for (const actor of this.actors.values()) this.#forget(actor);
     for (const [name, { state }] of this.nodes) if (state === "live") this.nodes.delete(name);
   }
@@ -75,13 +73,8 @@ export class InspectedState {
   /** Of the reports on members, only that of the last node to fall silent is kept. */
   #forget(one: ActorNow): void {
     this.actors.delete(one.actor);
-    const kind = one.actor.startsWith(membersPrefix) ? membersPrefix : one.actor;
-    if (one.machine !== locksMachine || Object.keys(one.context).length === 0) return;
-    if (kind === membersPrefix || kind.startsWith(leaderChangesPrefix))
-      this.remembered = [
-        ...this.remembered.filter(({ actor }) => (kind === membersPrefix ? !actor.startsWith(kind) : actor !== kind)),
-        one,
-      ].slice(-maxRemembered);
+    const isMembers = one.machine === locksMachine && one.actor.startsWith(membersPrefix);
+    if (isMembers && Object.keys(one.context).length > 0) this.remembered = [one];
   }
 
   #takeRecord(entry: LogEntry): void {
@@ -92,7 +85,10 @@ export class InspectedState {
       return;
     }
     const before = this.actors.get(record.actor);
-    if (before === undefined && this.actors.size >= maxActors && (isTask(record) || !this.#dropTask())) return;
+    if (before === undefined && this.actors.size >= maxActors && (isTask(record) || !this.#dropTask())) {
+      this.isCut ||= !isTask(record);
+      return;
+    }
     this.#mayHaveTasks ||= isTask(record);
     this.actors.set(record.actor, {
       actor: record.actor,
@@ -140,7 +136,7 @@ export function markOf(entry: StreamEntry): TimelineMark | null {
       return { serial, time, kind: "gap", text: gapText(entry.gap), group: "" };
     case "note": {
       const { kind, text, faults, put } = entry;
-      if (kind === "lapse") return null;
+      if (kind === "lapse" || kind === "unlisted") return null;
       return { serial, time, kind, text, group: "", ...(faults && { faults }), ...(put && { put }) };
     }
   }

@@ -100,11 +100,18 @@ export function readPageFrame(text: string): PageFrame | null {
     return null;
   }
   if (typeof frame !== "object" || frame === null) return null;
-  const { type, id, serial, at, name, args, of, machine, view, query, after } = frame as Record<string, unknown>;
+  const { type, id, serial, at, name, args, of, machine, view, query, after, ensemble, upTo, have } = frame as Record<
+    string,
+    unknown
+  >;
   if (typeof id !== "number" || !Number.isSafeInteger(id)) return null;
   if (type === "counts") return { type, id, of: of === "file" ? of : "here" };
   if (type === "search")
     return isQuery(query) && Number.isSafeInteger(after) ? { type, id, query, after: after as number } : null;
+  if (type === "chronicle") {
+    if (typeof ensemble !== "string" || !isSerial(upTo) || !Array.isArray(have)) return null;
+    return { type, id, ensemble, upTo, have: have.filter((one) => typeof one === "string") };
+  }
   if (type === "mermaid") return typeof machine === "string" ? { type, id, machine } : null;
   if (type === "layout") {
     const checked = readChartView(view);
@@ -122,10 +129,21 @@ export function readPageFrame(text: string): PageFrame | null {
   return { type, id, name, args: args as CommandArgs };
 }
 
+function isSerial(one: unknown): one is number | undefined {
+  return one === undefined || Number.isSafeInteger(one);
+}
+
 function isQuery(query: unknown): query is LineQuery {
-  const { filter, lists = "", chart = { machine: "", group: "" } } = (query ?? {}) as Partial<LineQuery>;
-  const texts = [filter, chart?.machine, chart?.group];
-  return ["moves", "steps", "messages", "heartbeats"].includes(lists) && texts.every((one) => typeof one === "string");
+  const {
+    filter,
+    lists = "",
+    chart = { machine: "", group: "" },
+    owner = { name: "" },
+    upTo,
+  } = (query ?? {}) as Partial<LineQuery>;
+  const texts = [filter, chart?.machine, chart?.group, owner?.name];
+  const isList = ["moves", "steps", "messages", "heartbeats"].includes(lists);
+  return isList && isSerial(upTo) && texts.every((one) => typeof one === "string");
 }
 
 /** Returns null if a page has sent something else. */

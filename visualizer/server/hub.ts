@@ -10,6 +10,7 @@ import type {
   StreamEntry,
   Gap,
   LinkState,
+  LogEntry,
   MachineCounts,
   NoteDetails,
   PageFrame,
@@ -143,6 +144,7 @@ export class Hub {
       entries,
       moves: live.movesBefore(entries[0]?.serial ?? 0),
       marks: live.marks,
+      departures: live.departures.data(),
     };
   }
 
@@ -150,6 +152,8 @@ export class Hub {
   answer(page: PageLink, frame: Exclude<PageFrame, { type: "layout" | "mermaid" | "search" }>): void {
     const { live, commands, clock, values, counts = {} } = this.#options;
     if (frame.type === "window") return page.sendFrame(this.#window(frame));
+    if (frame.type === "chronicle")
+      return page.sendFrame({ type: "chronicle", id: frame.id, view: live.chronicle.view(frame) });
     if (frame.type === "counts") {
       const machines = frame.of === "file" ? counts : live.coverage.all();
       return page.sendFrame({ type: "counts", id: frame.id, machines });
@@ -210,7 +214,8 @@ export class Hub {
     this.#pending = [];
     const { serial } = live;
     const { first, firstTime } = live.retention;
-    const text = JSON.stringify({ type: "delta", serial, first, firstTime, link: this.#link, entries });
+    const { revision } = live.chronicle;
+    const text = JSON.stringify({ type: "delta", serial, first, firstTime, revision, link: this.#link, entries });
     for (const page of this.#pages) page.sendDelta(text, entries, () => this.snapshot());
   }
 }
@@ -220,13 +225,20 @@ export function thin(entries: readonly StreamEntry[]): readonly StreamEntry[] {
   if (countWithoutTasks(entries) <= maxEntriesPerFlush) return entries;
   const last = new Map<string, StreamEntry>();
   for (const entry of entries) if (entry.what === "record") last.set(entry.record.actor, entry);
-  const kept = entries.filter(
-    (entry) =>
-      entry.what !== "record" ||
-      last.get(entry.record.actor) === entry ||
-      "@error" in entry.record.data ||
-      isMilestone(entry),
-  );
+  const kept: StreamEntry[] = [];
+  const dropped = new Map<string, LogEntry>();
+  for (const entry of entries) {
+    if (entry.what !== "record") {
+      kept.push(entry);
+      continue;
+    }
+    const { actor, data } = entry.record;
+    const before = dropped.get(actor)?.record.context;
+    dropped.set(actor, entry);
+    if (last.get(actor) !== entry && !("@error" in data) && !isMilestone(entry)) continue;
+    dropped.delete(actor);
+    kept.push(before === undefined ? entry : { ...(entry as LogEntry), before });
+  }
   const { serial, time } = entries.at(-1)!;
   return [...kept, ...gapsOf(entries, kept).map((gap): StreamEntry => ({ serial, time, what: "gap", gap }))];
 }

@@ -2,11 +2,23 @@
 import type { Batch } from "#protocol/ports";
 import type { TraceBatch } from "#protocol/messages";
 import type { TraceRecord } from "#protocol/trace";
+import { Departures } from "../application/departures.ts";
+import { Chronicle, type ChronicleData } from "../episodes/chronicle.ts";
 import { TraceCounts } from "../history/counts.ts";
 import { isMilestone, newestMilestones } from "../history/milestones.ts";
 import { Retention } from "../history/retention.ts";
-import type { StreamEntry, Gap, LogEntry, TimelineMark, NodeNow, NoteDetails, NoteEntry } from "../history/stream.ts";
+import type {
+  DeparturesData,
+  StreamEntry,
+  Gap,
+  LogEntry,
+  TimelineMark,
+  NodeNow,
+  NoteDetails,
+  NoteEntry,
+} from "../history/stream.ts";
 import { markOf } from "../history/world.ts";
+import { Responses } from "./responses.ts";
 
 /** A watched node sends a batch, if an empty one, at least each second: this long without one and it is gone. */
 export const silenceMs = 2500;
@@ -37,6 +49,11 @@ type Fresh =
 export class LiveState {
   readonly retention: Retention;
   readonly coverage = new TraceCounts();
+  /** Applications have departures, and a cluster has a chronicle. */
+  isOfApplications = false;
+  departures = new Departures();
+  chronicle: Chronicle;
+  readonly #responses = new Responses();
   readonly #nodes = new Map<string, LiveNode>();
   #moves: LogEntry[] = [];
   #marks: TimelineMark[] = [];
@@ -44,6 +61,14 @@ export class LiveState {
 
   constructor(capacity?: number) {
     this.retention = new Retention(capacity);
+    this.chronicle = new Chronicle(this.retention.world, () => this.#marks);
+  }
+
+  /** Takes what the server of a recording knew at its end, in place of what the entries of the recording tell. */
+  adopt({ chronicle, departures }: { readonly chronicle: ChronicleData; readonly departures: DeparturesData }): void {
+    this.chronicle = new Chronicle(this.retention.world, () => this.#marks);
+    this.chronicle.restore(chronicle);
+    this.departures = new Departures(departures);
   }
 
   get serial(): number {
@@ -71,9 +96,9 @@ export class LiveState {
   }
 
   /** A record of a recording: in order, and said once. */
-  replay(record: TraceRecord, time: number): StreamEntry[] {
+  replay(record: TraceRecord, time: number, run?: string): StreamEntry[] {
     const known = this.retention.world.nodes.get(record.node);
-    const node: NodeNow = { node: record.node, boot: record.boot, state: "live" };
+    const node: NodeNow = { node: record.node, boot: record.boot, state: "live", ...(run !== undefined && { run }) };
     const isNews = known?.boot !== record.boot || known.state === "gone";
     return [...(isNews ? [this.add({ what: "node", node }, time)] : []), ...this.#take(record, time)];
   }
@@ -86,7 +111,7 @@ export class LiveState {
   restore(entry: StreamEntry): void {
     this.#serial = Math.max(this.#serial, entry.serial);
     if (entry.what === "record") this.coverage.take(entry.record);
-    this.#keep(entry);
+    this.#keep(entry.what === "record" ? { ...entry, record: this.#responses.complete(entry.record) } : entry);
   }
 
   #applyTrace(batch: TraceBatch, now: number, wall: number): StreamEntry[] {
@@ -125,7 +150,7 @@ export class LiveState {
   #take(record: TraceRecord, time: number): StreamEntry[] {
     if (record.kind === "snapshot" && this.retention.world.knows({ record })) return [];
     this.coverage.take(record);
-    return [this.add({ what: "record", record }, time)];
+    return [this.add({ what: "record", record: this.#responses.complete(record) }, time)];
   }
 
   /** Gives an entry its place. */
@@ -137,15 +162,14 @@ export class LiveState {
   }
 
   #keep(entry: StreamEntry): void {
-    this.retention.push(entry);
-    if (isMilestone(entry)) {
-      this.#moves.push(entry);
-      if (this.#moves.length > 2 * maxMoves) this.#moves = newestMilestones(this.#moves, maxMoves);
-    }
     const mark = markOf(entry);
-    if (mark === null) return;
-    this.#marks.push(mark);
-    if (this.#marks.length > 2 * maxMarks) this.#marks = this.#marks.slice(-maxMarks);
+    if (mark !== null && this.#marks.push(mark) > 2 * maxMarks) this.#marks = this.#marks.slice(-maxMarks);
+    if (isMilestone(entry) && this.#moves.push(entry) > 2 * maxMoves)
+      this.#moves = newestMilestones(this.#moves, maxMoves);
+    // Both read the world before the entry.
+    if (this.isOfApplications) this.departures.take(entry, this.retention.world.actors);
+    else this.chronicle.take(entry);
+    this.retention.push(entry);
   }
 
   /** Nodes not heard for too long are gone, and their actors with them. */
@@ -166,15 +190,14 @@ export class LiveState {
   }
 
   /**
-   * Forgets where the actors are, because a watch has lapsed. Nobody has asked the nodes meanwhile, so their silence
-   * counts only from now.
+   * Forgets where the actors are, because a watch has lapsed or NATS is lost. Nobody can ask the nodes meanwhile, so their
+   * silence counts only from the last call of this.
    */
-  forgetActors(now: number, wall: number): StreamEntry[] {
+  forgetActors(now: number, wall: number, text = "the trace resumes after a time without an open page"): StreamEntry[] {
     const wasKnown = [...this.#nodes.values()].some(({ state }) => state === "live");
     for (const [name, node] of this.#nodes)
       if (node.state === "gone") this.#nodes.delete(name);
       else this.#nodes.set(name, { ...node, state: "awaited", seenAt: now });
-    const text = "the trace resumes after a time without an open page";
     return wasKnown ? [this.note("lapse", text, wall)] : [];
   }
 

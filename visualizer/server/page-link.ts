@@ -1,5 +1,6 @@
 /** One open page: what it is sent, and what happens when it reads too slowly. */
 import type { WebSocket } from "ws";
+import type { Chronicled } from "../episodes/chronicle-view.ts";
 import type { StreamEntry, ServerFrame, SnapshotFrame } from "../history/stream.ts";
 
 /** Unsent bytes at which a page is behind: it then gets no more records, later one snapshot and the number it missed. */
@@ -45,7 +46,7 @@ export class PageLink {
     if (this.#isWelcomed && this.#socket.bufferedAmount === 0) this.sendFrame({ type: "alive" });
   }
 
-  sendFrame(frame: ServerFrame): void {
+  sendFrame(frame: ServerFrame | Chronicled): void {
     if (this.#socket.readyState === this.#socket.OPEN) this.#socket.send(JSON.stringify(frame));
   }
 

@@ -28,12 +28,14 @@ import type { CountsFile } from "../history/counts-file.ts";
 import { allowed, type CommandPort, readPageFrame } from "./commands.ts";
 import { answerHttp } from "./http.ts";
 import { Hub } from "./hub.ts";
+import { isSequence } from "../history/lines.ts";
 import { LiveState } from "./live-state.ts";
 import { readPageFiles } from "./page-files.ts";
 import { PageLink } from "./page-link.ts";
 import { type Recording, recordingLines } from "../history/recording.ts";
 import { StatelyStream } from "../application/stately.ts";
 import {
+  type AskChronicle,
   type AskMermaid,
   type AskSearch,
   type DoneFrame,
@@ -123,6 +125,7 @@ export async function startInspector(options: InspectorOptions): Promise<Inspect
   );
   const access = makeAccess(options.random, host, port, options.allowedHosts ?? [], options.applicationKey);
   const live = options.recording?.live ?? new LiveState(options.retained);
+  live.isOfApplications = options.cluster === "";
   const isForApplications = options.bus === null && options.recording === undefined && options.commands === undefined;
   const send: CommandPort = { changes: true, args: ["actor", "event"], run: (args) => applications.send(args) };
   const commands = allowed(
@@ -322,18 +325,21 @@ function servePage(
   // A page has a log and a sequence, and each key that is typed into their filter replaces their searches.
   const searches = new Map<boolean, AskSearch>();
   const find = async (ask: AskSearch): Promise<void> => {
-    const isLog = ["moves", "steps"].includes(ask.query.lists);
+    const isLog = !isSequence(ask.query);
     searches.set(isLog, ask);
     const pause = (): Promise<boolean> => hub.pause().then(() => searches.get(isLog) === ask);
     const isProgram = hello.cluster === "";
     link.sendFrame(await search(ask, { live: hub.live, charts: charts.definitions.machines, isProgram, pause }));
   };
+  const answer = async (ask: AskChronicle): Promise<void> => hub.answer(link, ask);
   socket.on("message", (data: Buffer, isBinary) => {
     const frame = isBinary ? null : readPageFrame(data.toString());
     if (frame === null) return link.close(closeCodes.malformed, "this is no question of a page");
     // A recording may hold anything in place of an entry.
     if (frame.type === "search") return void find(frame).catch(() => link.close(closeCodes.malformed, "no search"));
     if (frame.type === "mermaid") return link.sendFrame(mermaidOf(charts, frame));
+    if (frame.type === "chronicle")
+      return void answer(frame).catch(() => link.close(closeCodes.malformed, "no chronicle"));
     if (frame.type !== "layout") return hub.answer(link, frame);
     return void charts
       .draw(frame.machine, frame.view)

@@ -23,6 +23,7 @@ export class ClusterWatcher {
   readonly #subscriptions: Subscription[];
   #checkTimer: TimerHandle | null = null;
   #watchId = "";
+  #isConnected = true;
   #askedAt = -Infinity;
   #aliveAt = 0;
   /** Others than pages that want the stream: an exporter. */
@@ -43,6 +44,11 @@ export class ClusterWatcher {
         },
         status: (status) => {
           if (status === "connected") this.#askedAt = -Infinity;
+          // What the nodes have last said is not current, and their silence says nothing about them.
+          const isChange = this.#isConnected !== (status === "connected");
+          if (isChange)
+            hub.add(live.forgetActors(clock.now(), clock.wall(), "the inspector has lost its connection to NATS"));
+          this.#isConnected = status === "connected";
           hub.link = status;
         },
       }),
@@ -100,7 +106,7 @@ export class ClusterWatcher {
       this.#askedAt = now;
       bus.publish({ kind: "watch" }, [{ type: "watch", id: this.#watchId, ms: watchLeaseMs }]);
     }
-    this.#hub.add(this.#hub.live.checkSilence(now, clock.wall()));
+    if (this.#isConnected) this.#hub.add(this.#hub.live.checkSilence(now, clock.wall()));
     if (now - this.#aliveAt >= renewEveryMs) {
       this.#aliveAt = now;
       for (const page of this.#hub.pages) this.#hub.sendAlive(page);

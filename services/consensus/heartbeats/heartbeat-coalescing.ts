@@ -28,6 +28,8 @@ export interface PeerBeatsOptions {
 const urgentMs = 2000;
 
 export class PeerBeats {
+  /** The time of the last node heartbeat that stood for a commit, as of this follower's last `leave`. */
+  lastBeatAt = 0;
   readonly #options: PeerBeatsOptions;
   readonly #leasePromise: LeasePromiseTimer;
   /** The leader's state as it was last passed to the node heartbeats; null while this peer does not lead. */
@@ -116,7 +118,8 @@ export class PeerBeats {
   /** Stops relying on node heartbeats. A lease promise that this follower has made in a heartbeat reply stays in force (PROTOCOL R11). */
   leave(): void {
     const { ensemble, liveness } = this.#options;
-    const promisedUntil = liveness.contactOf(ensemble)?.promisedUntil ?? 0;
+    const { promisedUntil = 0, at = 0 } = liveness.contactOf(ensemble) ?? {};
+    this.lastBeatAt = Math.max(this.lastBeatAt, at);
     this.#follower = null;
     liveness.unfollow(ensemble);
     this.#leasePromise.release(promisedUntil);

@@ -3,6 +3,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import type { TraceRecord } from "#protocol/trace";
 import { Cluster } from "#simulation/cluster";
+import { branchesOf } from "#visualizer/cluster/peer-facts";
 
 it("tells the members' trees apart until an exchange has fetched the keys of the differing branches", async () => {
   const records: TraceRecord[] = [];
@@ -43,6 +44,9 @@ it("tells the members' trees apart until an exchange has fetched the keys of the
   const repair = records.findLast(
     ({ machine, node, context }) => machine === "exchange" && node === behind && context["userKeys"] === 3,
   );
+  const steps = records.filter(({ actor, boot }) => actor === repair!.actor && boot === repair!.boot);
+  const shown = steps.slice(0, steps.indexOf(repair!) + 1).map(({ context }) => branchesOf(context).join(""));
+  expect([shown[0], shown.includes("=".repeat(16)), shown.at(-1)?.length]).toEqual(["", false, 16]);
   const branches = repair!.context["branches"] as (number | null)[];
   expect([branches.length, branches.includes(null), branches.reduce((sum, keys) => sum! + keys!, 0)]).toEqual([
     16,

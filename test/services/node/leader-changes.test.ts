@@ -22,3 +22,21 @@ it("ignores the cause of a node that speaks of another leadership", () => {
   const others = ["n1", "n3"].map((seenBy) => report(seenBy, { previous: "n3", cause: "the node stops" }));
   expect(mergeLeaderChanges([...others, report("n2")])).toEqual([report("n2")]);
 });
+
+const offline = { kind: "connection", cause: "NATS was lost" };
+
+it.each([
+  ["a winner that has lost the leader before the others", report("n2", { ...offline, heardAtMs: 10 })],
+  ["a winner that has missed a leadership", report("n2", { previous: "n3", previousEpoch: 0, heardAtMs: 99 })],
+  ["a voter", report("n2", { kind: "election", cause: "another member has begun an election", heardAtMs: 99 })],
+])("does not take the cause of %s", (_, other) => {
+  const witness = report("n3", { kind: "silence", previousEpoch: 1, heardAtMs: 90 });
+  expect(mergeLeaderChanges([{ previousEpoch: 1, ...other }, witness])).toEqual([witness]);
+});
+
+it.each([
+  ["the followers", report("n1", { kind: "quorum" }), report("n2", offline)],
+  ["the previous leader, however late", report("n1", { ...offline, lostAtMs: 900 }), report("n2", { kind: "silence" })],
+])("says that NATS was lost if %s had lost it", (_, ...reports) => {
+  expect(mergeLeaderChanges(reports)).toEqual([report("n2", offline)]);
+});

@@ -1,68 +1,21 @@
 /** What the page says of single situations. knowledge.sim.test.ts draws them on real nodes. */
 import { expect, it } from "vitest";
+import { shardNames } from "#protocol/cluster/keyspace";
 import { byUrgency, Departures } from "#visualizer/application/departures";
-import { explainElection } from "#visualizer/cluster/election-explanation";
-import { faultless, type Faults } from "#visualizer/cluster/faults";
+import { faultless } from "#visualizer/cluster/faults";
 import { Knowledge } from "#visualizer/cluster/knowledge";
-import { isOfGroup } from "#visualizer/cluster/sequence";
-import { lastRepair } from "#visualizer/episodes/last-runs";
+import { isOfOwner } from "#visualizer/cluster/sequence";
 import type { LogEntry } from "#visualizer/history/stream";
-import { InspectedState } from "#visualizer/history/world";
+import { InspectedState, maxActors } from "#visualizer/history/world";
+import { LiveState } from "#visualizer/server/live-state";
 import { Script } from "../entries.ts";
-
-const context = { views: [["n1", "n2", "n3"]] };
 
 function knowledgeOf({ entries }: Script): Knowledge {
   const world = new InspectedState();
   for (const entry of entries) world.take(entry);
-  const { nodes, actors, remembered } = new InspectedState(JSON.parse(JSON.stringify(world.data())));
-  return new Knowledge({ nodes, actors, remembered, faults: faultless, lacks: "", isSettled: true });
+  const { nodes, actors, remembered, isCut } = new InspectedState(JSON.parse(JSON.stringify(world.data())));
+  return new Knowledge({ nodes, actors, remembered, isCut, faults: faultless, lacks: "", isSettled: true });
 }
-
-function setFaults({ entries }: Script, faults: Partial<Faults>): void {
-  const serial = entries.length + 1;
-  entries.push({
-    serial,
-    time: 1000 + serial,
-    what: "note",
-    kind: "faults",
-    text: "",
-    faults: { ...faultless, ...faults },
-  });
-}
-
-function story(script: Script): string[] {
-  script.move("n1", "leading", "probe", { event: "timeout", context });
-  script.move("n2", "following", "probe", { context });
-  setFaults(script, {});
-  const election = script.move("n2", "prelead", "leading");
-  return explainElection(election, script.entries, () => undefined).lines.map(({ text }) => text);
-}
-
-it("blames the lost messages, and not a healed pause, another ensemble's step down or a refused command", () => {
-  const script = new Script();
-  script.move("n1", "prelead", "leading");
-  setFaults(script, { paused: ["n1", "n3"] });
-  const restarted = "n1 was restarted";
-  for (const text of ["n1 was paused", "n1 was resumed", restarted, `failed: ${restarted}`]) script.note(text);
-  script.note("n1 was told to step down as leader of root");
-  setFaults(script, { dropPercent: 100 });
-  expect(story(script)[0]).toBe("These faults were in force: 100 of 100 messages are lost.");
-});
-
-it.each([
-  [["n2", "n3", "n9"], "These faults were in force: n2 and n3 are dead."],
-  [["n3", "n9"], "n1, which led, went to probe: too few members had agreed or could be reached."],
-])("blames the dead nodes %j only if they were the leader's majority", (dead, expected) => {
-  const script = new Script();
-  script.move("n1", "prelead", "leading");
-  setFaults(script, { dead });
-  expect(story(script)[0]).toBe(expected);
-});
-
-it("says where the steps of an election are missing", () => {
-  expect(story(new Script()).at(-1)).toMatch(/^Some steps are missing here. n2: prelead → leading/);
-});
 
 it("keeps the last members and removals when all nodes are gone", () => {
   const script = new Script();
@@ -84,7 +37,7 @@ it("keeps the last members and removals when all nodes are gone", () => {
 
 it("has the locks of a whole keyspace once each leader has reported them, and its messages", () => {
   const script = new Script();
-  const shards = ["shop.0", "shop.1"];
+  const shards = shardNames("shop", 2);
   for (const shard of shards) script.move("n1", "prelead", "leading", { actor: `peer:${shard}/n1` });
   for (const name of shards) {
     expect(knowledgeOf(script).locks(shards)).toEqual({ unknown: `The leader of ${name} has reported no locks yet.` });
@@ -95,19 +48,8 @@ it("has the locks of a whole keyspace once each leader has reported them, and it
     });
   }
   expect(knowledgeOf(script).locks(shards)).toMatchObject({ held: 2, locks: shards.map((name) => ({ name })) });
-  expect(["shop.1", "demo"].map((own) => isOfGroup(script.entries[0]!, own, shards))).toEqual([true, false]);
-});
-
-it("tells of a repair, although an empty exchange has followed it", () => {
-  const script = new Script();
-  const runs = [200, 0].map((userKeys) =>
-    script.move("n3", "fetching", "complete", {
-      actor: "exchange:demo/n3",
-      machine: "exchange",
-      context: { userKeys },
-    }),
-  );
-  expect(lastRepair(runs, "demo")).toBe(runs[0]);
+  const owners = ["shop", "demo"].map((name) => ({ name, isKeyspace: true }));
+  expect(owners.map((owner) => isOfOwner(script.entries[0]!, owner))).toEqual([true, false]);
 });
 
 it("keeps a child that has crashed, and puts the chosen actor's failure first", () => {
@@ -129,4 +71,24 @@ it("keeps a child that has crashed, and puts the chosen actor's failure first", 
   ).toEqual(children);
   const actorOf = ({ record }: LogEntry): string => record.actor;
   expect(byUrgency(departures.failures, "kid:app/a").map(actorOf)).toEqual(["kid:app/a", "kid:app/c", "kid:app/b"]);
+});
+
+it("does not say that nobody leads an ensemble whose peers have found no room in the page", () => {
+  const script = new Script();
+  for (let n = 0; n <= maxActors; n += 1) script.move("n1", "prelead", "leading", { actor: `peer:e${n}/n1` });
+  const known = knowledgeOf(script);
+  expect(["e0", `e${maxActors}`].map((name) => known.leadership(name).kind)).toEqual(["led", "unknown"]);
+});
+
+it.each([
+  ["keeps a failure when the same application mounts a successor", "first", 1],
+  ["forgets a failure when the application is loaded again", "second", 0],
+])("%s", (_, run, failures) => {
+  const live = new LiveState(512);
+  live.isOfApplications = true;
+  const { record } = new Script().record("app", { actor: "till:till", data: { "@status": "error", "@error": "boom" } });
+  live.replay(record, 0, "first");
+  live.add({ what: "node", node: { node: "app", boot: record.boot, state: "gone" } }, 0);
+  for (let n = 0; n < 2000; n += 1) live.replay({ ...record, boot: "next", data: {} }, 0, run);
+  expect(new Departures(JSON.parse(JSON.stringify(live.departures.data()))).failures).toHaveLength(failures);
 });

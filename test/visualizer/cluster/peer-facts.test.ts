@@ -1,6 +1,6 @@
 /** The members' facts stand side by side. Source: docs/reference/INSPECTOR_PAGE.md, "What a peer knows". */
 import { expect, it } from "vitest";
-import { factRows } from "#visualizer/cluster/peer-facts";
+import { branchesOf, factRows } from "#visualizer/cluster/peer-facts";
 import { InspectedState } from "#visualizer/history/world";
 import { Script } from "../entries.ts";
 
@@ -28,4 +28,13 @@ it("marks what differs, takes the trace for a node that was not surveyed, and sa
     trusted: "yes|yes|≠no|?",
     tree: "≠aaaaaaaa|≠bbbbbbbb|?|?",
   });
+});
+
+it.each([
+  ["blank before the roots are compared", { branches: [null, 0], isCompared: false }, ["", 0]],
+  ["equal afterwards", { branches: [null, null], isCompared: true }, ["=", "="]],
+  ["blank in a trace of 0.10.0 until one differs", { branches: [null, null] }, ["", ""]],
+  ["equal there afterwards", { branches: [null, 3] }, ["=", 3]],
+])("a branch that an exchange has not followed is %s", (_, context, shown) => {
+  expect(branchesOf(context)).toEqual(shown);
 });

@@ -1,27 +1,19 @@
 /** Which episodes a history has, and the order of their steps. Source: docs/reference/INSPECTOR_PAGE.md, "Episodes". */
 import { describe, expect, it } from "vitest";
 import { sequenceOf, causalOrder } from "#visualizer/cluster/sequence";
-import { findEpisodes, worthListing } from "#visualizer/episodes/find-episodes";
 import { scenesOf } from "#visualizer/episodes/scenes";
 import { storedEpisode } from "#visualizer/episodes/stored-episode";
-import { isMilestone, newestMilestones } from "#visualizer/history/milestones";
-import { faultless } from "#visualizer/cluster/faults";
-import { markOf } from "#visualizer/history/world";
 import { Script } from "../entries.ts";
 
-const episodesOf = ({ entries }: Script) =>
-  findEpisodes(
-    entries.filter(isMilestone),
-    entries.flatMap((entry) => markOf(entry) ?? []),
-  );
-const sentencesOf = (script: Script): string[] => episodesOf(script).map(({ sentence }) => sentence);
+const sentencesOf = (script: Script): string[] => script.episodes.map(({ sentence }) => sentence);
 const ofExchange = { actor: "exchange:demo/n2", machine: "exchange" };
 
 function elect(script: Script, ensemble = "demo"): void {
   const part = {
     actor: `peer:${ensemble}/n2`,
-    context: { epoch: 2, fact: { leader: "n1" }, views: [["n1", "n2", "n3"]] },
+    context: { epoch: 2, leader: "n1", views: [["n1", "n2", "n3"]] },
   };
+  script.move("n2", "following", "following", part);
   script.move("n2", "following", "prepare", part);
   script.move("n2", "prepare", "leading", part);
 }
@@ -29,14 +21,7 @@ function elect(script: Script, ensemble = "demo"): void {
 describe("the list of episodes", () => {
   it("says that the leader was cut off while that is in force", () => {
     const script = new Script();
-    script.entries.push({
-      serial: 1,
-      time: 1001,
-      what: "note",
-      kind: "faults",
-      text: "",
-      faults: { ...faultless, cuts: [["n1", "n4"]] },
-    });
+    script.faults({ cuts: [["n1", "n4"]] });
     elect(script);
     expect(sentencesOf(script)[0]).toMatch(/^n1 was cut off, and n2/);
   });
@@ -88,14 +73,20 @@ describe("the list of episodes", () => {
   it("has only the chosen ensemble's election of a thousand at once", () => {
     const script = new Script();
     for (let n = 0; n < 1000; n += 1) elect(script, `e${n}`);
-    expect(worthListing(episodesOf(script), "e7").map(({ title }) => title)).toEqual(["n2 was elected to lead e7"]);
+    expect(
+      script
+        .heard()
+        .chronicle.episodes.worthListing("e7")
+        .map(({ title }) => title),
+    ).toEqual(["n2 was elected to lead e7"]);
   });
 
   it.each(["request", "exchange"])("keeps an election through a flood of the chart %s", (machine) => {
     const script = new Script();
     elect(script);
-    for (let n = 0; n < 100; n += 1) script.move("n1", "waiting", "stop", { machine });
-    expect(findEpisodes(newestMilestones(script.entries.filter(isMilestone), 20), [])).toHaveLength(1);
+    for (let n = 0; n < 5000; n += 1)
+      script.move("n1", "waiting", "stop", { actor: `${machine}:n1`, machine, kind: "stopped" });
+    expect(script.episodes.filter(({ kind }) => kind === "election")).toHaveLength(1);
   });
 });
 
@@ -117,7 +108,7 @@ describe("a cause that reaches the inspector late stands before its effect", () 
     script.move("n2", "prefollow", "following", { effects: ["startExchange"] });
     const data = { from: "n1", req: 7, body: "exchanging", sent: [["n1", 7, "exchange"]] };
     script.record("n2", { ...ofExchange, event: "reply", cause: "n1:7", data });
-    expect(sequenceOf(script.entries, () => true).rows.map(({ label }) => label)).toEqual([
+    expect(sequenceOf(script.entries).rows.map(({ label }) => label)).toEqual([
       "prefollow → following",
       "exchange",
       "exchanging",

@@ -8,7 +8,7 @@ import { chartDefinition } from "#visualizer/chart/definition";
 import { changedRoute, paneParams, readRoute, routeHash, views } from "#visualizer/history/address";
 import { parseFilter } from "#visualizer/history/filter";
 import { LineText } from "#visualizer/history/line-text";
-import { inOrderOfTime, joinedLines, matcherOf } from "#visualizer/history/lines";
+import { inOrderOfTime, matcherOf, newestLines } from "#visualizer/history/lines";
 import { readRecording, recordingLines } from "#visualizer/history/recording";
 import { type HelloFrame, type LineQuery, streamVersion } from "#visualizer/history/stream";
 import { LiveState } from "#visualizer/server/live-state";
@@ -45,10 +45,10 @@ it("drawn filters give the same rows live, through a link and in the recording",
       const query = { filter: words.map((one) => one.join("")).join(" "), lists: kind };
       const matches = matcherOf(query, new LineText([]));
       const linked = (await find(live, query)).entries;
-      expect(linked).toEqual(joinedLines(entries.filter(matches)));
+      expect(linked).toEqual(newestLines(query, { entries: entries.filter((one) => matches(one)), older: 0 }).entries);
       expect((await find(recorded, query)).entries).toEqual(linked);
-      const seen = entries.slice(0, openedAt).filter(matches);
-      expect(joinedLines(seen, (await find(live, query, openedAt)).entries)).toEqual(linked);
+      const seen = { entries: entries.slice(0, openedAt).filter((one) => matches(one)), older: 0 };
+      expect(newestLines(query, seen, (await find(live, query, openedAt)).entries).entries).toEqual(linked);
     }),
     { numRuns: 8, examples: [[[["", "killed"]], "moves", 0]] },
   );
@@ -60,7 +60,12 @@ it("the steps inside states displace no move, and the answer says that it is cut
   const steps = await find(live, { filter: "", lists: "steps" });
   const serials = new Set(steps.entries.map(({ serial }) => serial));
   expect(moves.entries.filter(({ serial }) => !serials.has(serial))).toEqual([]);
-  expect([moves.entries.length, moves.isCut, steps.entries.length, steps.isCut]).toEqual([121, false, 5121, true]);
+  expect([moves.entries.length, moves.older > 0, steps.entries.length, steps.older > 0]).toEqual([
+    121,
+    false,
+    5121,
+    true,
+  ]);
 });
 
 it("a filter matches what a line shows, and a minus hides it", () => {

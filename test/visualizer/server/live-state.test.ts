@@ -210,10 +210,14 @@ describe("thin", () => {
       what: "record",
       record: record(part),
     });
-    const steps = Array.from({ length: 500 }, (_, serial) => entry(serial));
+    const steps = Array.from({ length: 500 }, (_, serial) => entry(serial, { context: { serial } }));
     const move = entry(500, { after: ["election"] });
     const last = entry(501);
     const gap = { node: "n1", missed: 500, by: "inspector" };
-    expect(thin([...steps, move, last])).toEqual([move, last, { serial: 501, time: 0, what: "gap", gap }]);
+    expect(thin([...steps, move, last])).toEqual([
+      { ...move, before: { serial: 499 } },
+      last,
+      { serial: 501, time: 0, what: "gap", gap },
+    ]);
   });
 });

@@ -484,7 +484,9 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.goto(inspector.url);
     await page.locator("[data-last-election]", { hasText: `${change.leader} took over demo from ${killed}` }).waitFor();
     await press("All steps");
-    await page.locator(`[data-remembered="${change.leader}"]`, { hasText: /after that was noticed/ }).waitFor();
+    await page
+      .locator(`[data-story="${change.leader}"]`, { hasText: /after that was noticed.*not seen its steps/ })
+      .waitFor();
     await page.locator(".track-end").first().waitFor();
     await press("Locks");
     await page

@@ -3,6 +3,8 @@ import { computed, signal } from "@preact/signals";
 import { outcomeOf } from "../../chart/wording.ts";
 import type { LogEntry } from "../../history/stream.ts";
 import { nameOf } from "../../history/active-state.ts";
+import { maxActors } from "../../application/actor-limit.ts";
+import { countText } from "../../episodes/episode.ts";
 import { shortName } from "../../application/actor-names.ts";
 import { byUrgency, failureOf } from "../../application/departures.ts";
 import { annotationOf } from "../../application/step-outcome.ts";
@@ -58,6 +60,16 @@ function isFound({ actor, at, status, path }: Row, words: readonly string[]): bo
   return words.every((word) => text.includes(word));
 }
 
+const unlistedText = computed(() => {
+  const all = [...world.value.nodes.values()].flatMap(({ unlisted }) => unlisted ?? []);
+  const [running = 0, finished = 0] = (["running", "finished"] as const).map((kind) =>
+    all.reduce((sum, one) => sum + one[kind], 0),
+  );
+  if (world.value.isCut) return "More actors run than the page can list.";
+  if (running + finished === 0) return "";
+  return `${running} running and ${finished} finished actors are not listed: an application reports ${countText(maxActors, "actor")} at most.`;
+});
+
 export function ActorList() {
   const all = rows.value;
   const words = search.value.toLowerCase().match(/\S+/g) ?? [];
@@ -94,7 +106,14 @@ export function ActorList() {
           );
         })}
       </ul>
-      {found.length === 0 && <p class="empty">No actor has this name or state.</p>}
+      {found.length === 0 && (
+        <p class="empty">{`No ${unlistedText.value === "" ? "" : "listed "}actor has this name or state.`}</p>
+      )}
+      {unlistedText.value !== "" && (
+        <p class="hint" data-left-out>
+          {unlistedText.value}
+        </p>
+      )}
     </section>
   );
 }
@@ -140,6 +159,7 @@ export function Failures() {
     .map((entry, at) => (
       <div key={entry.serial} class="notice failure buttons" role="alert">
         <p class="grow" data-failure={nameOf(entry.record.actor)}>
+          {earlier.includes(entry) && world.value.actors.has(entry.record.actor) && "An earlier "}
           <strong>{actorNames.value.fullName(nameOf(entry.record.actor))} failed</strong>
           {occasionOf(entry)}: {annotationOf(entry.record, "@error")}
         </p>

@@ -2,7 +2,7 @@
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { overviewOf, wholeView } from "../../chart/parts.ts";
 import { copiedKeys, countText } from "../../episodes/episode.ts";
-import { lastRepair } from "../../episodes/last-runs.ts";
+import { lastKnown } from "../../history/known.ts";
 import type { MachineChart } from "../../history/stream.ts";
 import { follow, followed, isFollowing, isUntouched, zoomBy } from "./camera.ts";
 import { CellTable } from "./cell-table.tsx";
@@ -13,6 +13,7 @@ import { hasChartPane, isTableShown, toolProblem } from "./chart-tools.tsx";
 import { chooseView, chosenView, type Drawn, drawn, revealState, view } from "./chart-view.ts";
 import { fit, refit } from "./fit.ts";
 import { chooseHeat, countsFile, heatProblem, heatSource, isHeatShown } from "./heat.ts";
+import { chronicle } from "../state/chronicle.ts";
 import { charts } from "../state/model.ts";
 import { go, route } from "../state/route.ts";
 import {
@@ -24,8 +25,8 @@ import {
   isDurable,
   lastMove,
   lastRuns,
-  movesSoFar,
   purposeOf,
+  runningActors,
   shown,
 } from "../state/selection.ts";
 import { PointedSource } from "../workbench/source-links.tsx";
@@ -285,10 +286,12 @@ function Zoom() {
 /** Says that the markers on the chart of the exchange are of the past. The text is empty while one runs. */
 function exchangeText(): string {
   if (!hasTokens.value || chart.value?.name !== "exchange" || shown.value.length > lastRuns.value.length) return "";
+  if (runningActors.value.kind !== "current") return runningActors.value.why;
+  if (chronicle.value.kind !== "current") return chronicle.value.why;
   const [last] = lastRuns.value;
   if (last === undefined)
-    return `No exchange of ${group.value} runs, and the page has seen none. One follows each election and each lost disk.`;
-  const repair = lastRepair(movesSoFar.value, group.value);
+    return `No exchange of ${group.value} runs, and the inspector knows of no earlier one. One follows each election and each lost disk.`;
+  const { repair } = chronicle.value.value;
   const step = repair ?? last.lastStep;
   const fetched = repair === undefined ? "no further key" : countText(copiedKeys(repair), "key");
   return `None runs now. The last ${repair ? "repair" : "run"}, of ${step.record.node} at ${clockText(step.time)}, fetched ${fetched}.`;
@@ -297,7 +300,7 @@ function exchangeText(): string {
 /** Shows the branches of the running exchange, or else of the last repair. */
 function LastBranches() {
   const running = shown.value.find((one) => !lastRuns.value.some(({ node }) => node === one.node));
-  const context = running?.context ?? lastRepair(movesSoFar.value, group.value)?.record.context;
+  const context = running?.context ?? lastKnown(chronicle.value)?.repair?.record.context;
   return context === undefined ? null : <Branches context={context} />;
 }
 

@@ -9,18 +9,7 @@ import { grouped } from "../../chart/boxes.ts";
 import { groupOf, placeOf, viewsOf, viewsText } from "../../history/active-state.ts";
 import type { ActorNow } from "../../history/stream.ts";
 import { memo, steady, useDerived } from "../widgets/memo.ts";
-import {
-  cursor,
-  isCutOff,
-  isLive,
-  isSettled,
-  knowledge,
-  moves,
-  nodeCondition,
-  nodes,
-  shownTime,
-  world,
-} from "../state/model.ts";
+import { cursor, isCutOff, isLive, knowledge, moves, nodeCondition, nodes, shownTime, world } from "../state/model.ts";
 import { go } from "../state/route.ts";
 import { shardNamed } from "../state/shards.ts";
 import { cell } from "../widgets/text.ts";
@@ -36,6 +25,7 @@ const denseCellWidth = 24;
 /** With more nodes or ensembles, a cell is one sign, and the ensembles with a problem come first. */
 const maxRoomy = { nodes: 3, ensembles: 12 };
 const isDense = computed(() => allNodes.value.length > maxRoomy.nodes || members.value.size > maxRoomy.ensembles);
+const isCut = computed(() => world.value.isCut);
 const sought = signal("");
 
 /** The short-lived machines, which the grid omits. */
@@ -265,8 +255,8 @@ function Cell({
   readonly row: string;
 }) {
   const condition = nodeCondition(node);
-  if (isCutOff.value || (actor === undefined && isLive.value && !isSettled.value && !nodes.value.has(node)))
-    return <span class="cell absent">{isDense.value ? "?" : "not known"}</span>;
+  const isMissing = actor === undefined && (condition === "not known" || (condition === "live" && isCut.value));
+  if (isCutOff.value || isMissing) return <span class="cell absent">{isDense.value ? "?" : "not known"}</span>;
   if (actor === undefined) {
     const own = membersIn(row);
     const state = nodes.value.get(node)?.state;

@@ -1,7 +1,8 @@
 /** The ring's handoffs at the shown moment, each with its progress. */
 import { placeOf } from "../../history/active-state.ts";
 import type { ActorNow } from "../../history/stream.ts";
-import { world } from "../state/model.ts";
+import { knowledge, world } from "../state/model.ts";
+import { Doubt } from "../widgets/reply.tsx";
 import { cell } from "../widgets/text.ts";
 import { Badge, TableHead } from "../widgets/widgets.tsx";
 
@@ -10,6 +11,14 @@ export function HandoffList() {
   const actors = [...world.value.actors.values()]
     .filter(({ machine }) => machine === "handoff")
     .sort((a, b) => isIdle(a) - isIdle(b) || a.actor.localeCompare(b.actor));
+  const known = knowledge.value.actorsOf("handoff", "");
+  if (actors.length === 0 && known.kind !== "current")
+    return (
+      <section class="pane peers" aria-label="Handoffs">
+        <h2>handoff</h2>
+        <Doubt about={known} />
+      </section>
+    );
   return (
     <section class="pane peers" aria-label="Handoffs">
       <h2>

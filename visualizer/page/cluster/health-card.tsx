@@ -5,19 +5,20 @@
 import { useEffect } from "preact/hooks";
 import type { FailingActors } from "../../cluster/actor-views.ts";
 import type { HealthView, Impact } from "../../cluster/health-view.ts";
+import { type Known, lastKnown } from "../../history/known.ts";
 import { healthCommand } from "../../history/stream.ts";
 import { BacklogList, FailingList, jobsText, useFailingActors } from "../durable/failing-list.tsx";
-import { type Polled, usePolled } from "../state/polled.ts";
+import { usePolled } from "../state/polled.ts";
 import { FindingList, rated } from "./findings.tsx";
 import { lags } from "./lag.tsx";
 import { faultsText } from "../../cluster/faults.ts";
 import { keyCounts } from "../state/key-counts.ts";
-import { faults } from "../state/model.ts";
+import { faults, hello } from "../state/model.ts";
 
 export function HealthCard() {
   const polled = usePolled<HealthView>(healthCommand);
-  const health = polled.kind === "answered" ? polled.result : undefined;
-  const found = useFailingActors(health !== undefined);
+  const health = polled.kind === "current" ? polled.value : undefined;
+  const found = useFailingActors(health !== undefined && hello.value.commands.includes("actors.failing"));
   useEffect(() => {
     lags.value = new Map(health?.lags);
     keyCounts.value = new Map(health?.keys.map(([ensemble, counts]) => [ensemble, new Map(counts)]));
@@ -34,7 +35,7 @@ export function HealthCard() {
       {detail !== undefined && <p>{detail}</p>}
       <div class="troubles">
         {health && <FindingList findings={rated(health)} hasLinks />}
-        <BacklogList backlogs={found.backlogs} />
+        <BacklogList backlogs={lastKnown(found)?.backlogs ?? []} />
       </div>
       <p class="buttons failing-actors">
         <FailingList found={found} />
@@ -43,18 +44,11 @@ export function HealthCard() {
   );
 }
 
-function show(polled: Polled<HealthView>, found: FailingActors): Impact {
-  const headline = "Not known";
-  switch (polled.kind) {
-    case "answered":
-      return withActors(withFaults(polled.result.impact), found);
-    case "failed":
-      return { tone: "bad", headline, detail: polled.message };
-    case "waiting":
-      return { tone: "unknown", headline, detail: "The nodes have not answered yet." };
-    case "unavailable":
-      return { tone: "unknown", headline, detail: "Health is checked only in the live view of a cluster." };
-  }
+function show(polled: Known<HealthView>, found: Known<FailingActors>): Impact {
+  if (polled.kind !== "current")
+    return { tone: "isFault" in polled ? "bad" : "unknown", headline: "Not known", detail: polled.why };
+  const impact = withFaults(polled.value.impact);
+  return found.kind === "current" ? withActors(impact, found.value) : impact;
 }
 
 /** The nodes notice a fault only after a timeout, and a slight one never. */

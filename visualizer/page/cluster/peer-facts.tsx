@@ -1,5 +1,5 @@
 /** Shows what the members of an ensemble know, and how an exchange has gone through the tree. */
-import { factRows, peersCommand, type SurveyedPeer } from "../../cluster/peer-facts.ts";
+import { branchesOf, factRows, peersCommand, type SurveyedPeer } from "../../cluster/peer-facts.ts";
 import type { ActorNow } from "../../history/stream.ts";
 import { members } from "../state/members.ts";
 import { hello, isLive, knowledge, world } from "../state/model.ts";
@@ -10,39 +10,41 @@ import { Badge, TableHead } from "../widgets/widgets.tsx";
 
 export function PeerFacts({ ensemble }: { readonly ensemble: string }) {
   const mayAsk = isLive.value && hello.value.commands.includes(peersCommand);
-  const { result = [] } = useReply<SurveyedPeer[]>(peersCommand, mayAsk ? { ensemble } : null);
+  const survey = useReply<SurveyedPeer[]>(peersCommand, mayAsk ? { ensemble } : null);
   const peers = knowledge.value.peersOf(ensemble);
   const nodes = [...new Set([...(members.value.get(ensemble) ?? []), ...peers.map(({ node }) => node)])];
   return (
     <table class="facts" aria-label="What the members know">
       <TableHead columns={["knows", ...nodes.map((node) => <Badge name={node} />)]} />
       <tbody>
-        {factRows(nodes, peers, result, world.value.actors).map(({ term, cells }) => (
-          <tr data-fact={term}>
-            <th scope="row">
-              <Term name={term} />
-            </th>
-            {cells.map(({ text = "not known", differs }, at) => (
-              <td class={nodes[at] === route.value.node ? "chosen" : undefined}>
-                {differs ? <mark>≠ {text}</mark> : text}
-              </td>
-            ))}
-          </tr>
-        ))}
+        {factRows(nodes, peers, survey.kind === "current" ? survey.value : [], world.value.actors).map(
+          ({ term, cells }) => (
+            <tr data-fact={term}>
+              <th scope="row">
+                <Term name={term} />
+              </th>
+              {cells.map(({ text = "not known", differs }, at) => (
+                <td class={nodes[at] === route.value.node ? "chosen" : undefined}>
+                  {differs ? <mark>≠ {text}</mark> : text}
+                </td>
+              ))}
+            </tr>
+          ),
+        )}
       </tbody>
     </table>
   );
 }
 
-/** Recordings up to 0.9.0 have no branches. */
-export function Branches({ context: { branches } }: Pick<ActorNow, "context">) {
-  if (!Array.isArray(branches)) return null;
+export function Branches({ context }: Pick<ActorNow, "context">) {
+  const branches = branchesOf(context);
+  if (branches.length === 0) return null;
   return (
     <div class="branches">
       <Term name="branches">Keys by branch of the tree</Term>
       <ol>
-        {branches.map((keys) => (
-          <li data-differs={keys !== null}>{keys === null ? "=" : Number(keys)}</li>
+        {branches.map((branch) => (
+          <li data-differs={typeof branch === "number"}>{branch}</li>
         ))}
       </ol>
     </div>

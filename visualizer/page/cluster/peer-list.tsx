@@ -1,7 +1,7 @@
 /** Lists each actor of the chart with its state and the most useful fields of its context. */
 import { placeOf, viewsOf, viewsText } from "../../history/active-state.ts";
 import type { ActorNow } from "../../history/stream.ts";
-import { chart, group, isOfClients, shown, sizeOf } from "../state/selection.ts";
+import { chart, group, isOfClients, runningActors, shown, sizeOf } from "../state/selection.ts";
 import { HandoffList } from "./handoff-list.tsx";
 import { LockList } from "../store/lock-list.tsx";
 import { Outage } from "./outage.tsx";
@@ -9,6 +9,7 @@ import { knowledge } from "../state/model.ts";
 import { RequestList } from "./request-list.tsx";
 import { Branches, PeerFacts } from "./peer-facts.tsx";
 import { go, route } from "../state/route.ts";
+import { Doubt } from "../widgets/reply.tsx";
 import { cell } from "../widgets/text.ts";
 import { Badge, TableHead } from "../widgets/widgets.tsx";
 
@@ -30,7 +31,8 @@ export function PeerList() {
         {title} <Headline />
       </h2>
       {chart.value?.name === "peer" && <Outage ensemble={group.value} />}
-      {rows.length === 0 && chart.value?.name !== "peer" && (
+      {chart.value?.name !== "peer" && <Doubt about={runningActors.value} />}
+      {rows.length === 0 && chart.value?.name !== "peer" && runningActors.value.kind === "current" && (
         <p class="empty">None runs now. Choose another machine, or an earlier moment in the log.</p>
       )}
       {rows.length > 0 && (

@@ -10,8 +10,9 @@ import {
 import { FindingList, rated, type RatedFinding, subjectOf } from "./findings.tsx";
 import { members } from "../state/members.ts";
 import { NodeTable } from "./node-table.tsx";
-import { type Polled, usePolled } from "../state/polled.ts";
+import { usePolled } from "../state/polled.ts";
 import { go, route } from "../state/route.ts";
+import { Doubt } from "../widgets/reply.tsx";
 import { durationText } from "../widgets/text.ts";
 import { Badge, reveal } from "../widgets/widgets.tsx";
 
@@ -30,7 +31,7 @@ const reasons = new Map([
 
 export function PlacementPanes() {
   const polled = usePolled<PlacementView>(placementCommand);
-  const view = polled.kind === "answered" ? polled.result : undefined;
+  const view = polled.kind === "current" ? polled.value : undefined;
   const nodes = view?.zones.flatMap((zone) => zone.nodes) ?? [];
   const findings = view === undefined ? [] : rated(view.findings);
   const about = (subject: ReturnType<typeof subjectOf>) => findings.filter((one) => subjectOf(one) === subject);
@@ -39,7 +40,7 @@ export function PlacementPanes() {
     <>
       <section class="pane" aria-label="Nodes by zone">
         <h2>Nodes {view && <span class="count">{nodes.length}</span>}</h2>
-        {view === undefined && <p class={polled.kind === "failed" ? "problem" : "empty"}>{whyEmpty(polled)}</p>}
+        <Doubt about={polled} />
         <FindingList findings={about("cluster")} />
         <div
           class="zones"
@@ -62,7 +63,7 @@ export function PlacementPanes() {
             </p>
           )}
           <FindingList findings={about("moves").filter(({ kind }) => kind !== "moves-paused")} />
-          {polled.kind === "failed" && <p class="empty">Not known.</p>}
+          {view === undefined && <p class="empty">Not known.</p>}
           {view?.moves.length === 0 && <p class="empty">No replica is moving.</p>}
           <ul class="moves">
             {view?.moves.map((move) => (
@@ -83,13 +84,13 @@ export function PlacementPanes() {
 
 function Waiting({ view: { isPaused, moves: running } }: { readonly view: PlacementView }) {
   const plan = usePolled<PlanView>(planCommand, planPauseMs);
-  if (plan.kind === "failed") return <p class="hint">{`The next moves are not known: ${plan.message}`}</p>;
-  if (plan.kind !== "answered") return null;
-  const moves = plan.result.moves.filter(({ ensemble }) => running.every((one) => one.ensemble !== ensemble));
+  if (plan.kind !== "current")
+    return "isFault" in plan ? <p class="hint">{`The next moves are not known: ${plan.why}`}</p> : null;
+  const moves = plan.value.moves.filter(({ ensemble }) => running.every((one) => one.ensemble !== ensemble));
   const turn = running.length > 0 ? "the running moves come first" : "its nodes must have been steady for a while";
   return (
     <ul class="moves">
-      {plan.result.down
+      {plan.value.down
         .filter(({ replaceInMs }) => replaceInMs > 0)
         .map(({ node, replaceInMs }) => (
           <li key={node}>
@@ -130,13 +131,6 @@ function Ensembles({ findings, down }: Readonly<{ findings: readonly RatedFindin
       </ul>
     </section>
   );
-}
-
-function whyEmpty(polled: Polled<PlacementView>): string {
-  if (polled.kind === "failed") return polled.message;
-  return polled.kind === "waiting"
-    ? "The nodes have not answered yet."
-    : "Placement is shown only in the live view of a cluster.";
 }
 
 /** @param wait why the move does not advance, or empty. */

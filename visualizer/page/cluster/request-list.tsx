@@ -2,8 +2,9 @@
 import { Fragment } from "preact";
 import { placeOf } from "../../history/active-state.ts";
 import type { ActorNow } from "../../history/stream.ts";
-import { shown } from "../state/selection.ts";
+import { runningActors, shown } from "../state/selection.ts";
 import { colourOf } from "../widgets/palette.ts";
+import { Doubt } from "../widgets/reply.tsx";
 import { cell } from "../widgets/text.ts";
 import { TableHead } from "../widgets/widgets.tsx";
 
@@ -17,9 +18,12 @@ export function RequestList() {
   return (
     <section class="pane peers" aria-label="Requests">
       <h2>
-        request <span class="count">{actors.length}</span>
+        request <span class="count">{runningActors.value.kind === "current" && actors.length}</span>
       </h2>
-      {actors.length === 0 ? (
+      {actors.length > maxShown && <p class="hint">{`The first ${maxShown} are listed. The log has all.`}</p>}
+      {runningActors.value.kind !== "current" ? (
+        <Doubt about={runningActors.value} />
+      ) : actors.length === 0 ? (
         <p class="empty">No request of the ring runs now. Filter the log by machine:request and choose a line.</p>
       ) : (
         <table>

@@ -1,13 +1,15 @@
 /** Shows one durable actor: first what is wrong in its family, and then its children, context and history. */
 import type { ActorView, JobView, MemberView, StepView, ValueIndex } from "../../cluster/actor-views.ts";
+import { unknownStates } from "../../cluster/actor-standing.ts";
 import { eventName } from "../../chart/wording.ts";
 import { Action, type ActorName, type Operator, SendForm, useOperator } from "./durable-controls.tsx";
 import { durableChart } from "./durable-state.ts";
 import { hello } from "../state/model.ts";
-import { Problem, type Reply } from "../widgets/reply.tsx";
+import { Doubt } from "../widgets/reply.tsx";
 import { go } from "../state/route.ts";
 import { clockText, durationText, hiddenText } from "../widgets/text.ts";
 import { reveal } from "../widgets/widgets.tsx";
+import { type Known, lastKnown } from "../../history/known.ts";
 import { storedEpisode } from "../../episodes/stored-episode.ts";
 import { play } from "../replay/replay.ts";
 import { ValueTree } from "../widgets/value-tree.tsx";
@@ -15,7 +17,7 @@ import type { Json } from "#protocol/trace";
 
 interface Props {
   readonly target: ActorName;
-  readonly reply: Reply<ActorView>;
+  readonly reply: Known<ActorView>;
   /** The actor or descendant whose context and history are shown. */
   readonly member: MemberView | undefined;
   readonly step: number | undefined;
@@ -33,7 +35,7 @@ const standingOf = ({ status, state }: MemberView): string => `${status === "err
 
 export function DurableActor({ target, reply, member, step, showStep, showMember }: Props) {
   const operator = useOperator(target);
-  const { family = [], steps = [], more = 0, value } = reply.result ?? {};
+  const { family = [], steps = [], more = 0, value } = lastKnown(reply) ?? {};
   const textOf: TextOf = (index) => value?.[index] ?? hiddenText;
   const outcome = operator.outcome.value;
   return (
@@ -57,7 +59,10 @@ export function DurableActor({ target, reply, member, step, showStep, showMember
           {outcome.text}
         </p>
       )}
-      <Problem reply={reply} />
+      <Doubt about={reply} />
+      {member?.status === "active" && (
+        <Standing member={member} last={steps.findLast((one) => one.dropReason === undefined)} textOf={textOf} />
+      )}
       {family.map((one, at) => (
         <div
           key={one.address}
@@ -106,9 +111,38 @@ export function DurableActor({ target, reply, member, step, showStep, showMember
               />
             ))}
           </ol>
+          {(steps[0]?.step ?? 1) > 1 && (
+            <p class="empty" data-left-out>{`The steps before step ${steps[0]?.step} are no longer stored.`}</p>
+          )}
         </>
       )}
     </section>
+  );
+}
+
+/** Says what is wrong with an actor that has no failing job. */
+function Standing({
+  member,
+  last,
+  textOf,
+}: Readonly<{ member: MemberView; last: StepView | undefined; textOf: TextOf }>) {
+  const chart = durableChart.value;
+  const lost =
+    String(chart?.source.src) === String(member.src) && chart ? unknownStates(chart.definition, member.paths) : [];
+  return (
+    <>
+      {lost.length > 0 && (
+        <p class="problem" data-standing="outdated">
+          {`The current chart has no state ${lost.join(", ")}. An older version stored this actor, so it needs migrate.`}
+        </p>
+      )}
+      {last?.event.startsWith("xstate.error.") === true && (
+        <div class="job failing" data-standing="erred">
+          <p>{`It is in ${member.state}, because ${nameOf(last.event)}.`}</p>
+          {last.payload !== undefined && <pre class="problem">{textOf(last.payload)}</pre>}
+        </div>
+      )}
+    </>
   );
 }
 

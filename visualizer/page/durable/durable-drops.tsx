@@ -1,22 +1,23 @@
 /** Lists the drops of a kind that are not acknowledged. Their actors may have expired. */
 import { useSignal } from "@preact/signals";
 import type { DropsView, DropView, ValueIndex } from "../../cluster/actor-views.ts";
+import { lastKnown } from "../../history/known.ts";
 import { Action, useOperator } from "./durable-controls.tsx";
 import type { KindName } from "./durable-state.ts";
 import { go } from "../state/route.ts";
-import { Problem, useReply } from "../widgets/reply.tsx";
+import { Doubt, useReply } from "../widgets/reply.tsx";
 import { durationText, hiddenText } from "../widgets/text.ts";
 
 export function DurableDrops({ ensemble, kind }: KindName) {
   const isOpen = useSignal(false);
   const reply = useReply<DropsView>("actors.drops", { ensemble, kind }, { pauseMs: isOpen.value ? 1000 : 5000 });
-  const { drops = [], isCut = false, value } = reply.result ?? {};
+  const { drops = [], isCut = false, value } = lastKnown(reply) ?? {};
   const textOf = (index: ValueIndex): string => value?.[index] ?? hiddenText;
   if (drops.length === 0 && !isOpen.value) return null;
   return (
     <details data-drops={drops.length} onToggle={(event) => (isOpen.value = event.currentTarget.open)}>
-      <summary>{`Drops to reconcile: ${reply.problem === undefined ? drops.length : "unknown"}${isCut ? " and more" : ""}`}</summary>
-      <Problem reply={reply} />
+      <summary>{`Drops to reconcile: ${reply.kind !== "unknown" ? drops.length : "unknown"}${isCut ? " and more" : ""}`}</summary>
+      <Doubt about={reply} />
       <div class="drop-list">
         {isOpen.value &&
           // The rest of a counted drop's id changes with its count.

@@ -1,8 +1,9 @@
 /** Lists the actors of a kind in pages, by status, state, id and term of the index. */
 import { computed, useSignal } from "@preact/signals";
 import { type ActorCensus, type ActorFilter, actorFilters, actorsPerPage } from "../../cluster/actor-views.ts";
+import { type Known, lastKnown } from "../../history/known.ts";
 import { listedState } from "./durable-state.ts";
-import { Problem, type Reply } from "../widgets/reply.tsx";
+import { Doubt } from "../widgets/reply.tsx";
 import { go, route, setParams } from "../state/route.ts";
 import { durationText } from "../widgets/text.ts";
 import { TableHead } from "../widgets/widgets.tsx";
@@ -23,6 +24,8 @@ const filterNames: Readonly<Record<ActorFilter, string>> = {
   error: "crashed",
   failing: "failing",
   dropped: "with drops",
+  erred: "after an error",
+  outdated: "in an old state",
 };
 
 export const query = computed((): ListQuery => {
@@ -36,25 +39,29 @@ function ask(change: Partial<ListQuery>): void {
   setParams({ status: filter === "all" ? "" : filter, id: text, page: page === 0 ? "" : String(page), term: index });
 }
 
-export function DurableList({ reply }: Readonly<{ reply: Reply<ActorCensus> }>) {
+export function DurableList({ reply }: Readonly<{ reply: Known<ActorCensus> }>) {
   const { index = "" } = query.value;
   // The field stays after a refused term, so that the term can be corrected.
-  const termField = (index !== "" || reply.result?.isIndexed === true) && <TermField term={index} />;
-  if (reply.result === undefined)
+  const termField = (index !== "" || lastKnown(reply)?.isIndexed === true) && <TermField term={index} />;
+  if (reply.kind === "unknown")
     return (
       <section class="pane durable" aria-label="Ids">
         {termField}
-        {reply.problem === undefined ? <p class="empty">Counting …</p> : <Problem reply={reply} />}
+        <Doubt about={reply} />
       </section>
     );
-  const { totals, isComplete, ageMs, states, rows, page, unlisted, due, oldestDueMs } = reply.result;
+  const { totals, isComplete, ageMs, states, rows, page, unlisted, due, oldestDueMs } = reply.value;
   // The counted states include those that only older versions of the machine have.
   const paths = [...new Set(["", ...states.map(({ path }) => path), listedState.value])].sort();
+  const filters = actorFilters.filter(
+    (one) => !["erred", "outdated"].includes(one) || totals[one] > 0 || one === query.value.filter,
+  );
   return (
-    <section class="pane durable" aria-label="Ids" aria-busy={reply.isStale}>
+    <section class="pane durable" aria-label="Ids" aria-busy={reply.kind === "old"}>
       {termField}
+      <Doubt about={reply} />
       <p class="buttons" data-census={isComplete ? totals.all : "counting"}>
-        {actorFilters.map((filter) => (
+        {filters.map((filter) => (
           <button
             key={filter}
             type="button"
@@ -105,7 +112,7 @@ export function DurableList({ reply }: Readonly<{ reply: Reply<ActorCensus> }>) 
         />
       </form>
       <Rows key={page} rows={rows} />
-      <Pages {...reply.result} />
+      <Pages {...reply.value} />
       <p class="hint">{`Counted and listed ${ageMs < recentMs ? "just now" : `${durationText(ageMs)} ago`}.`}</p>
       {unlisted > 0 && <p class="problem">{`${number(unlisted)} actors are not listed: see quorate actors list.`}</p>}
     </section>
@@ -166,7 +173,7 @@ function Rows({ rows }: Pick<ActorCensus, "rows">) {
       <table hidden={rows.length === 0}>
         <TableHead columns={["id", "state", "idle for"]} />
         <tbody data-list>
-          {rows.map(({ id, status, state, atMs, isFailing }) => (
+          {rows.map(({ id, status, state, atMs, isFailing, standing }) => (
             <tr key={id} data-actor={id} aria-current={id === route.value.node || undefined}>
               <th scope="row">
                 <button type="button" class="link" onClick={() => go({ node: id })}>
@@ -175,9 +182,9 @@ function Rows({ rows }: Pick<ActorCensus, "rows">) {
               </th>
               <td>
                 {state}{" "}
-                {(isFailing || status === "error") && (
-                  <strong class="problem">{status === "error" ? "crashed" : "failing"}</strong>
-                )}
+                <strong class="problem">
+                  {status === "error" ? "crashed" : isFailing ? "failing" : standing && filterNames[standing]}
+                </strong>
               </td>
               <td>{durationText(Date.now() - atMs)}</td>
             </tr>

@@ -2,6 +2,7 @@
 import { batch, computed } from "@preact/signals";
 import { useEffect, useLayoutEffect } from "preact/hooks";
 import type { ActorCensus, ActorView, KindChart } from "../../cluster/actor-views.ts";
+import { lastKnown } from "../../history/known.ts";
 import { follow } from "../chart/camera.ts";
 import { ChartPane } from "../chart/chart-pane.tsx";
 import { DurableActor } from "./durable-actor.tsx";
@@ -12,7 +13,7 @@ import { FailingList, useFailingActors } from "./failing-list.tsx";
 import { refit } from "../chart/fit.ts";
 import { isHeatShown } from "../chart/heat.ts";
 import { hello, isLive } from "../state/model.ts";
-import { Problem, useReply } from "../widgets/reply.tsx";
+import { Doubt, useReply } from "../widgets/reply.tsx";
 import { go, route, setParams } from "../state/route.ts";
 import { store, stores } from "../state/selection.ts";
 import { Choice } from "../widgets/widgets.tsx";
@@ -23,7 +24,7 @@ export function DurablePane() {
   const canRead = hello.value.commands.includes("actors.kinds");
   const failing = useFailingActors(canRead);
   const kinds = useReply<string[]>("actors.kinds", canRead && ensemble !== "" ? { ensemble } : null);
-  const kind = route.value.machine ?? kinds.result?.[0];
+  const kind = route.value.machine ?? lastKnown(kinds)?.[0];
   // The address keeps the default, so that a new kind does not take its place.
   useLayoutEffect(() => {
     if (kind !== undefined) go({ machine: kind }, true);
@@ -42,7 +43,7 @@ export function DurablePane() {
           {kind !== undefined && (
             <Choice
               label="Kind"
-              names={[...new Set([...(kinds.result ?? []), kind])]}
+              names={[...new Set([...(lastKnown(kinds) ?? []), kind])]}
               chosen={kind}
               choose={(machine) => go({ machine, node: null })}
             />
@@ -54,13 +55,10 @@ export function DurablePane() {
             The timeline is paused, but this tab shows the present. An actor's past is in its history.
           </p>
         )}
-        <Problem reply={kinds} />
+        {canRead && <Doubt about={kinds} />}
         {canRead && kind !== undefined && <DurableDrops key={`${ensemble}/${kind}`} ensemble={ensemble} kind={kind} />}
-        {canRead && ensemble !== "" && (kinds.result ?? kinds.problem ?? kind) === undefined && (
-          <p class="empty">Reading …</p>
-        )}
         {!canRead && <p class="empty">This inspector has no client. Start it with quorate up or quorate inspect.</p>}
-        {kinds.result?.length === 0 && (
+        {kinds.kind === "current" && kinds.value.length === 0 && (
           <p class="empty">
             This ensemble has no durable actors. Start one with <code>durable(machine, {"{ store }"})</code> of
             quorate/actors.
@@ -98,14 +96,16 @@ function Kind({ ensemble, kind }: KindName) {
     { ensemble, kind, ...query.value, state: listedState.value },
     { keepsStale: true },
   );
-  const version = census.result?.chartVersion;
+  const counted = lastKnown(census);
+  const version = counted?.chartVersion;
   const source = { ensemble, kind, src };
   const chart = useReply<KindChart>("actors.chart", version === undefined ? null : source, { version });
+  const stored = lastKnown(chart);
   const actor = useReply<ActorView>(
     "actors.get",
     id === null ? null : { ensemble, kind, id, member: focus.member ?? "" },
   );
-  const { family = [], steps = [] } = actor.result ?? {};
+  const { family = [], steps = [] } = lastKnown(actor) ?? {};
   const member = family.find(({ address }) => address === focus.member) ?? family[0];
   const instance = family.find((one) => String(one.src) === String(src));
   const past = steps.find(({ step }) => step === focus.step);
@@ -119,14 +119,11 @@ function Kind({ ensemble, kind }: KindName) {
   useLayoutEffect(() => {
     isHeatShown.value = false;
     durableChart.value =
-      chart.result === undefined
+      stored === undefined
         ? null
-        : { ...chart.result, name: [kind, ...src].join("-"), source, open: (next) => open({ src: next }) };
-  }, [chart.result]);
-  useLayoutEffect(
-    () => void (tallies.value = src.length === 0 ? (census.result?.states ?? []) : []),
-    [census.result, src.length],
-  );
+        : { ...stored, name: [kind, ...src].join("-"), source, open: (next) => open({ src: next }) };
+  }, [stored]);
+  useLayoutEffect(() => void (tallies.value = src.length === 0 ? (counted?.states ?? []) : []), [counted, src.length]);
   useLayoutEffect(() => {
     const at = paths?.filter((path) => !paths.some((other) => other.startsWith(`${path}.`)));
     durableActor.value =
@@ -142,11 +139,11 @@ function Kind({ ensemble, kind }: KindName) {
   return (
     <>
       <DurableList reply={census} />
-      {chart.problem === undefined ? (
+      {!("isFault" in chart) ? (
         <ChartPane />
       ) : (
         <section class="pane" aria-label="Statechart">
-          <Problem reply={chart} />
+          <Doubt about={chart} />
         </section>
       )}
       {id !== null && (

@@ -1,17 +1,16 @@
 /** Names the failing durable actors of the whole cluster, and the kinds whose jobs wait. A click opens one. */
 import { shorten } from "../../chart/text.ts";
 import type { Backlog, FailingActors } from "../../cluster/actor-views.ts";
+import type { Known } from "../../history/known.ts";
 import { go } from "../state/route.ts";
 import { store } from "../state/selection.ts";
 import { useReply } from "../widgets/reply.tsx";
 import { durationText } from "../widgets/text.ts";
 
-const nothing: FailingActors = { actors: [], isCut: false, backlogs: [], unread: [] };
-
 /** Each search reads from every store, and the page may stay open all day. So a large cluster is searched less often. */
-export function useFailingActors(isWanted: boolean): FailingActors {
+export function useFailingActors(isWanted: boolean): Known<FailingActors> {
   const pauses = { pauseMs: 5000, maxPauseMs: 30_000 };
-  return useReply<FailingActors>("actors.failing", isWanted ? {} : null, pauses).result ?? nothing;
+  return useReply<FailingActors>("actors.failing", isWanted ? {} : null, pauses);
 }
 
 export function jobsText(count: number): string {
@@ -39,12 +38,15 @@ export function BacklogList({ backlogs }: { readonly backlogs: readonly Backlog[
 }
 
 interface Props {
-  readonly found: FailingActors;
+  readonly found: Known<FailingActors>;
   /** Also names the stores that did not answer. */
   readonly namesUnread?: true;
 }
 
-export function FailingList({ found: { actors, isCut, unread }, namesUnread }: Props) {
+export function FailingList({ found, namesUnread }: Props) {
+  if (found.kind !== "current")
+    return "isFault" in found ? <span class="hint">Failing actors are not known.</span> : null;
+  const { actors, isCut, unread } = found.value;
   return (
     <>
       {actors.length > 0 && <strong class="problem">Failing actors:</strong>}

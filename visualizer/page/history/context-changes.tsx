@@ -7,7 +7,8 @@ import { plainText, undefinedMark } from "../../application/plain-text.ts";
 import { annotationOf } from "../../application/step-outcome.ts";
 import { shorten } from "../../chart/text.ts";
 import { type ContextChange, differences, unseenPaths } from "../../history/difference.ts";
-import type { LogEntry } from "../../history/stream.ts";
+import type { Known } from "../../history/known.ts";
+import type { ActorNow, LogEntry, StreamEntry } from "../../history/stream.ts";
 import { stretch } from "../state/model.ts";
 import { isProgram } from "../state/selection.ts";
 import { summaryOf, ValueTree } from "../widgets/value-tree.tsx";
@@ -17,20 +18,22 @@ const maxPaths = 4;
 /** A longer value is shortened, and can be unfolded. */
 const maxLetters = 160;
 
+type Earlier = Pick<ActorNow, "context" | "lastStep">;
+
 interface Props {
   readonly entry: LogEntry;
-  /** The actor's record before it. */
-  readonly previous: LogEntry | null;
+  /** Its actor before it. */
+  readonly before: Known<Earlier>;
 }
 
-export function ContextChanges({ entry, previous }: Props) {
+export function ContextChanges({ entry, before }: Props) {
   const isWhole = useSignal(false);
   const [changes, doubts] = useMemo(
     () =>
-      previous === null
-        ? [[], ["It is not known, because the step before this one is missing."]]
-        : [differences(previous.record.context, entry.record.context), doubtsOf(entry, previous)],
-    [entry, previous],
+      before.kind === "unknown"
+        ? [[], [before.why]]
+        : [differences(before.value.context, entry.record.context), doubtsOf(entry, before.value)],
+    [entry, before.kind],
   );
   const shown = isWhole.value ? changes : changes.slice(0, maxRows);
   return (
@@ -48,8 +51,8 @@ export function ContextChanges({ entry, previous }: Props) {
           {`Show all ${changes.length} changes`}
         </button>
       )}
-      {changes.length === 0 && previous !== null && (
-        <p>{doubts.length === 0 ? unchangedText(entry, previous) : "No change is visible."}</p>
+      {changes.length === 0 && before.kind !== "unknown" && (
+        <p>{doubts.length === 0 ? unchangedText(entry, before.value) : "No change is visible."}</p>
       )}
       {doubts.map((doubt) => (
         <p class="hint" data-doubt>
@@ -61,19 +64,21 @@ export function ContextChanges({ entry, previous }: Props) {
 }
 
 /** No row shows the order of keys, which matters in a `Map`. */
-function unchangedText({ record }: LogEntry, previous: LogEntry): string {
-  const isSame = plainText(record.context) === plainText(previous.record.context);
+function unchangedText({ record }: LogEntry, previous: Earlier): string {
+  const isSame = plainText(record.context) === plainText(previous.context);
   return isSame ? "nothing that is visible" : "Only the order of keys has changed.";
 }
 
 /** Says in sentences why the list of changes may not be exact. */
-function doubtsOf({ serial, record }: LogEntry, previous: LogEntry): string[] {
-  const unseen = unseenPaths(previous.record.context, record.context).map((path) => shorten(path || "the context", 60));
+function doubtsOf({ serial, time, record, before }: LogEntry, previous: Earlier): string[] {
+  const unseen = unseenPaths(previous.context, record.context).map((path) => shorten(path || "the context", 60));
   const more = unseen.length > maxPaths ? ` and ${unseen.length - maxPaths} more` : "";
-  // A gap has the serial of the entry before it.
-  const hasGap = stretch
-    .peek()
-    .some((one) => one.what === "gap" && one.serial >= previous.serial && one.serial < serial);
+  // An application sends the last dropped step of each actor together with the gap. The other actors have lost none.
+  const isMissed = (one: StreamEntry): boolean =>
+    one.what === "gap" && one.gap.node === record.node && (one.time === time || !isProgram.peek());
+  const since = previous.lastStep?.serial ?? 0;
+  const hasGap =
+    before === undefined && stretch.peek().some((one) => one.serial >= since && one.serial < serial && isMissed(one));
   return [
     unseen.length > 0 &&
       `A change may lie in what is cut or only named: ${unseen.slice(0, maxPaths).join(", ")}${more}.`,

@@ -4,14 +4,14 @@ import { computed } from "@preact/signals";
 import { filterFields } from "../../history/filter.ts";
 import { groupOf, isMove, nameOf } from "../../history/active-state.ts";
 import { annotationOf, childErrorOf, isIgnored } from "../../application/step-outcome.ts";
-import { inOrderOfTime, joinedLines, matcherOf } from "../../history/lines.ts";
+import { inOrderOfTime } from "../../history/lines.ts";
 import { type StreamEntry, type LineQuery, type LogEntry, simulatedCluster } from "../../history/stream.ts";
-import { charts, cursor, first, hello, isLive, look, missed, news, slowMaterial, tailEntries } from "../state/model.ts";
+import { charts, cursor, hello, look, missed, news, slow } from "../state/model.ts";
 import { chart, chartGroup, chosenActor, isProgram } from "../state/selection.ts";
 import { memo, steady } from "../widgets/memo.ts";
 import { flagParam, go, route } from "../state/route.ts";
-import { searchFor } from "../state/searches.ts";
-import { entryText, eventText, guardText, lineText, timeText, wayText } from "../widgets/text.ts";
+import { emptyText, LeftOut, linesFor } from "./shown-lines.tsx";
+import { entryText, eventText, guardText, timeText, wayText } from "../widgets/text.ts";
 import { Author, Checkbox } from "../widgets/widgets.tsx";
 import { Windowed } from "../widgets/windowed.tsx";
 import { countText } from "../../episodes/episode.ts";
@@ -31,23 +31,15 @@ const query = steady((): LineQuery => ({
     route.value.view !== "log" && { chart: { machine: chart.value?.name ?? "", group: chartGroup.value } }),
 }));
 
-const found = searchFor(
-  computed(() => {
-    const { filter, lists, chart: beside } = query.value;
-    // The page has the moves of one chart without asking.
-    return filter === "" && lists === "moves" && beside !== undefined ? null : query.value;
-  }),
-);
+// Heartbeats and messages add no line to a list of moves.
+export const logLines = linesFor(query, () => reads(query.value.lists === "steps" ? slow.value : news.value));
+const isSearched = computed(() => logLines.value.isSearched);
+const leftOut = steady(() => ({ older: logLines.value.older, lacksNewer: logLines.value.lacksNewer }));
 
 const matching = computed<readonly StreamEntry[]>(() => {
-  reads(news.value);
-  // Heartbeats and messages add no line to a list of moves.
-  const own = query.value.lists === "steps" || !isLive.value ? slowMaterial.value : slowMaterial.peek();
-  const held = found.value?.entries.filter(({ serial }) => serial >= first.value.serial);
-  const rest = found.value === null ? own : tailEntries().filter(({ serial }) => serial > found.value!.serial);
-  const wanted = joinedLines(held ?? [], rest.filter(matcherOf(query.value, lineText.value)));
+  const { entries } = logLines.value;
   // The simulator skews its clocks on purpose.
-  return isProgram.value || hello.value.cluster === simulatedCluster ? wanted : inOrderOfTime(wanted);
+  return isProgram.value || hello.value.cluster === simulatedCluster ? entries : inOrderOfTime(entries);
 });
 
 /** The previous result is kept, so that unchanged lines give the same array. */
@@ -67,11 +59,11 @@ export function LogPane() {
     <section class="pane log" aria-label="Log of transitions">
       <h2>
         Transitions <span class="count">{entries.length}</span>
-        {found.value?.isCut === true && <span class="hint">older ones need a narrower filter</span>}
         <ReplayButton />
         {!isProgram.value && <Checkbox label="steps inside states too" state={isEveryStepShown} />}
       </h2>
       <FilterBox />
+      <LeftOut {...leftOut.value} />
       {missed.value > 0 && (
         <p class="gap" data-gap>
           {`${missed.value} records are not shown: they came faster than they can be read. Scrub to a moment to see those that the inspector kept.`}
@@ -81,13 +73,12 @@ export function LogPane() {
         rows={newestFirst}
         rowHeight={rowHeight}
         label="Transitions, newest first"
-        empty={
+        empty={emptyText(
+          { isSearched: isSearched.value },
           route.value.filter === ""
-            ? `Nothing has moved yet. ${isProgram.value ? "Use the application, or send an event." : "The steps of this chart appear here."}`
-            : found.value === null
-              ? "Searching …"
-              : "No line matches. Shorten the filter."
-        }
+            ? `No step is recorded. ${isProgram.value ? "Use the application, or send an event." : "The steps of this chart appear here."}`
+            : "No line matches. Shorten the filter.",
+        )}
         onKeyDown={takeKey}
         reveal={at === null ? -1 : newestFirst.findIndex(({ serial }) => serial === at)}
         row={(entry, _, top) => (

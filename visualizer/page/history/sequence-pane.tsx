@@ -1,25 +1,23 @@
 /** A sequence diagram of the messages between nodes, in causal order, with one lane for each node. */
 import { computed, signal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { groupOf, isMove } from "../../history/active-state.ts";
+import { groupOf } from "../../history/active-state.ts";
 import { actorSequenceOf, outsideLane } from "../../application/actor-sequence.ts";
-import { isOfGroup, isPolling, isRoutine, sequenceOf, type SequenceRow, countSkipped } from "../../cluster/sequence.ts";
+import { countSkipped, sequenceOf, type SequenceRow } from "../../cluster/sequence.ts";
 import { actorNames } from "../application/names.ts";
 import { fitLanes, type Lanes, sharedLane } from "../../cluster/lanes.ts";
-import { parseFilter } from "../../history/filter.ts";
-import { joinedLines, matcherOf } from "../../history/lines.ts";
 import type { LineQuery, StreamEntry } from "../../history/stream.ts";
-import { calm, cursor, isLive, look, nodes, slowMaterial, slowStretch, tailEntries } from "../state/model.ts";
+import { calm, cursor, isLive, look, nodes } from "../state/model.ts";
 import { actors, chosenEnsemble, ensembles, isProgram, storeEnsembles, stores } from "../state/selection.ts";
 import { steady } from "../widgets/memo.ts";
 import { Paced } from "../state/pace.ts";
 import { colourOf } from "../widgets/palette.ts";
-import { FilterBox, listed } from "./log-pane.tsx";
+import { FilterBox, logLines } from "./log-pane.tsx";
 import { reads } from "../state/reads.ts";
 import { flagParam, route, go } from "../state/route.ts";
-import { searchFor } from "../state/searches.ts";
+import { emptyText, LeftOut, linesFor } from "./shown-lines.tsx";
 import { storeNameOf } from "../state/shards.ts";
-import { eventText, lineText, timeText, wayText } from "../widgets/text.ts";
+import { eventText, timeText, wayText } from "../widgets/text.ts";
 import { Checkbox, Choice } from "../widgets/widgets.tsx";
 import { Windowed } from "../widgets/windowed.tsx";
 
@@ -36,9 +34,7 @@ const letterWidth = 7.3;
 const minLetters = 26;
 /** The room for the text beside the last lane's dots, in pixels. */
 const rightMargin = 170;
-/** The limit for entries in the diagram, because the causal ordering reads all of them. */
-const maxEntries = 3000;
-/** The lower limit for entries while the diagram is live. */
+/** The limit for entries while the diagram is live and has no filter, because each second orders them again. */
 const maxLiveEntries = 300;
 /** The number of rows that fit into a tall window. */
 const screenful = 32;
@@ -46,14 +42,6 @@ const screenful = 32;
 const paneWidth = signal(Infinity);
 const areHeartbeatsShown = flagParam("heartbeats");
 const isEverythingShown = flagParam("all");
-
-/** The shown entries. While the diagram is live, they are renewed only once a second. */
-const entries = computed(() => {
-  reads(calm.value);
-  return isLive.value
-    ? { all: slowMaterial.peek(), here: slowStretch.peek() }
-    : { all: slowMaterial.value, here: slowStretch.value };
-});
 
 /** The name in the address, or else the first store. A keyspace stands for all of its shards. */
 const owner = computed(() => route.value.group ?? storeNameOf(chosenEnsemble.value));
@@ -69,18 +57,15 @@ const members = steady(() =>
 
 const query = steady((): LineQuery | null => {
   const { view, filter } = route.value;
-  const lists = areHeartbeatsShown.value ? "heartbeats" : "messages";
-  return view === "sequence" && filter !== "" && !isProgram.value ? { filter, lists } : null;
+  if (view !== "sequence" || isProgram.value) return null;
+  return {
+    filter,
+    lists: areHeartbeatsShown.value ? "heartbeats" : "messages",
+    owner: { name: owner.value, isKeyspace: !owners.value.includes(owner.value) },
+    hasAllMachines: isEverythingShown.value,
+  };
 });
-const found = searchFor(query);
-
-/** Returns the matches among all that the inspector holds, once it has answered. */
-function matches(): readonly StreamEntry[] | undefined {
-  const [wanted, answer] = [query.value, found.value];
-  if (wanted === null || answer === null) return undefined;
-  const newer = tailEntries().filter(({ serial }) => serial > answer.serial);
-  return joinedLines(answer.entries, newer.filter(matcherOf(wanted, lineText.value)));
-}
+const lines = linesFor(query, () => reads(calm.value));
 
 /** Returns the entries of the rows, for stepping through them. */
 export function sequenceEntries(): readonly StreamEntry[] {
@@ -89,47 +74,21 @@ export function sequenceEntries(): readonly StreamEntry[] {
 
 const sequence = computed(() => {
   if (isProgram.value)
-    return { ...actorSequenceOf(listed.value.slice(-maxEntries), { event: eventText, outcome: wayText }), skipped: 0 };
-  const holds = parseFilter(route.value.filter, lineText.value);
-  const isWanted = (entry: StreamEntry, own: string): boolean => {
-    if (!isOfGroup(entry, own, owners.value) || !holds(entry)) return false;
-    if (entry.what !== "record" || isEverythingShown.value) return true;
-    const { record } = entry;
-    return (
-      record.machine === "peer" || record.machine === "messages" || record.machine === "exchange" || isMove(record)
-    );
-  };
-  const { all, here } = entries.value;
-  const matching = matches();
-  const diagramOf = (part: readonly StreamEntry[]) => {
-    const { lanes, rows } = sequenceOf(part, isWanted, matching === undefined ? (here[0]?.serial ?? 0) : Infinity);
-    // The lanes of members keep their positions, even if they have no messages.
-    const own = [...new Set([...members.value, ...lanes.filter((lane) => nodes.value.has(lane))])].sort();
-    return {
-      lanes: [...new Set([...own, ...lanes])],
-      rows: rows.filter((row) => areHeartbeatsShown.value || !row.isHeartbeat),
-    };
-  };
-  const material = newestUpTo(matching ?? all, cursor.value);
-  const skipped = countSkipped(material);
+    return { ...logLines.value, ...actorSequenceOf(logLines.value.entries, { event: eventText, outcome: wayText }) };
+  const { entries, older, fates } = lines.value;
   // Under load all rows are replaced each second, so one screen of them is enough.
-  const few =
-    skipped > 0 && isLive.value && route.value.filter === "" ? diagramOf(material.slice(-2 * screenful)) : null;
-  return { ...(few !== null && few.rows.length >= screenful ? few : diagramOf(material)), skipped };
+  const most = countSkipped(entries.slice(-maxLiveEntries)) > 0 ? screenful : maxLiveEntries;
+  const from = isLive.value && route.value.filter === "" ? Math.max(0, entries.length - most) : 0;
+  const { lanes, rows } = sequenceOf(entries.slice(from), fates);
+  // The lanes of members keep their positions, even if they have no messages.
+  const own = [...new Set([...members.value, ...lanes.filter((lane) => nodes.value.has(lane))])].sort();
+  return {
+    ...lines.value,
+    older: entries[from - 1]?.serial ?? older,
+    lanes: [...new Set([...own, ...lanes])],
+    rows: rows.filter((row) => areHeartbeatsShown.value || !row.isHeartbeat),
+  };
 });
-
-/** Returns the entries around the selected moment, or the newest ones. */
-function newestUpTo(all: readonly StreamEntry[], at: number | null): readonly StreamEntry[] {
-  const most = at !== null ? Infinity : route.value.filter === "" ? maxLiveEntries : maxEntries;
-  const material: StreamEntry[] = [];
-  for (let index = all.length - 1; index >= 0 && material.length < most; index -= 1)
-    if (!isPolling(all[index]!) && (areHeartbeatsShown.value || !isRoutine(all[index]!))) material.push(all[index]!);
-  material.reverse();
-  if (at === null || material.length <= maxEntries) return material;
-  const index = material.findIndex(({ serial }) => serial >= at);
-  const end = Math.max(maxEntries, index + maxEntries / 2);
-  return material.slice(Math.max(0, end - maxEntries), end);
-}
 
 function placeLanes(names: readonly string[]): Lanes {
   if (isProgram.value) return { names, width: laneWidth.value };
@@ -139,7 +98,7 @@ function placeLanes(names: readonly string[]): Lanes {
 }
 
 export function SequencePane() {
-  const { rows, skipped } = sequence.value;
+  const { rows, untold } = sequence.value;
   const lanes = placeLanes(sequence.value.lanes);
   const scroller = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
@@ -171,11 +130,12 @@ export function SequencePane() {
           <FilterBox />
         </div>
       )}
-      {skipped > 0 && (
+      {!isProgram.value && <LeftOut {...sequence.value} />}
+      {untold > 0 && (
         <p
           class="gap"
           data-untold
-        >{`${skipped} more messages are not shown. Under load, a node reports only the first ones of each second.`}</p>
+        >{`${untold} more messages, of any ensemble, are not shown. Under load, a node reports only the first ones of each second.`}</p>
       )}
       <div class="sequence-scroll" ref={scroller} tabIndex={0} role="region" aria-label="Sequence, scrolls sideways">
         <div class="sequence-body" style={{ width: `${width}px` }}>
@@ -199,11 +159,12 @@ export function SequencePane() {
               rows={rows}
               rowHeight={rowHeight}
               label="Messages, oldest first"
-              empty={
-                isProgram.value
-                  ? "No event has been sent yet."
-                  : "No message matches. Write a key under Keys, or show the heartbeats."
-              }
+              empty={emptyText(
+                sequence.value,
+                route.value.filter === ""
+                  ? `No message is recorded.${isProgram.value ? "" : " Write a key under Keys, or show the heartbeats."}`
+                  : "No message matches. Shorten the filter.",
+              )}
               follow={isLive.value}
               reveal={at === null ? -1 : rows.findIndex(({ entry }) => entry.serial >= at)}
               row={(row, index, top) => (
@@ -245,9 +206,7 @@ interface RowProps {
 }
 
 function Row({ row, lanes, width, isChosen }: RowProps) {
-  const { entry, from, to, kind, isUnseen } = row;
-  // The keys of locks begin with a character that no font has.
-  const label = row.label.replace("\0", "");
+  const { entry, from, to, kind, label, isUnseen } = row;
   const indexOf = (lane: string): number =>
     lanes.names.indexOf(lane === "" || lanes.names.includes(lane) ? lane : sharedLane);
   const xOf = (lane: string): number => leftMargin.value + (Math.max(0, indexOf(lane)) + 0.5) * lanes.width;

@@ -135,6 +135,7 @@ function MarkList({ list }: { readonly list: readonly TimelineMark[] }) {
           {`${timeText(mark.time)} ${mark.text}`}
         </option>
       ))}
+      {list.length === maxShown && <option disabled>The log has the other marks.</option>}
     </select>
   );
 }

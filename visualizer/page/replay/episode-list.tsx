@@ -1,24 +1,14 @@
 /** The recent episodes of a cluster, each as a button that replays it. */
 import { computed, effect } from "@preact/signals";
 import type { Episode } from "../../episodes/episode.ts";
-import { findEpisodes, worthListing } from "../../episodes/find-episodes.ts";
-import { marks, moves } from "../state/model.ts";
-import { reads } from "../state/reads.ts";
-import { chosenEnsemble } from "../state/selection.ts";
+import { lastKnown } from "../../history/known.ts";
+import { chronicle, episodeOf } from "../state/chronicle.ts";
+import { Doubt } from "../widgets/reply.tsx";
 import { clockText } from "../widgets/text.ts";
 import { isPlaying, play, position, replayed, transcribed } from "./replay.ts";
-import { members } from "../state/members.ts";
 
-/** The marks are renewed once a second, so episodes are searched at most that often, and only after new milestones. */
-const calmMoves = computed(() => {
-  reads(marks.value);
-  return moves.peek();
-});
-
-export const episodes = computed(() =>
-  findEpisodes(calmMoves.value, marks.peek(), (ensemble) => members.peek().get(ensemble) ?? []),
-);
-export const listedEpisodes = computed(() => worthListing(episodes.value, chosenEnsemble.value));
+/** The episodes that are worth listing, newest first. */
+export const episodes = computed(() => (lastKnown(chronicle.value)?.listed ?? []).flatMap((id) => episodeOf(id) ?? []));
 
 // The last steps of an episode can arrive after its replay has begun. Those of a put are only ever appended, but others
 // could move the scene at which somebody has paused.
@@ -26,29 +16,32 @@ effect(() => {
   const shown = transcribed.value;
   if (shown === null || shown.kind === "log") return;
   if (replayed.value !== null && !isPlaying.value && position.value > 0 && shown.kind !== "put") return;
-  const newer = episodes.value.find(
-    ({ kind, end, steps }) =>
-      kind === shown.kind && (end.serial === shown.end.serial || (steps.length > 0 && steps[0] === shown.steps[0])),
-  );
-  if (newer !== undefined && newer.steps.length > shown.steps.length) transcribed.value = newer;
+  const newer = episodeOf(shown.id);
+  if (newer !== undefined && newer.revision !== shown.revision) transcribed.value = newer;
 });
 
 export function EpisodeList() {
-  const list = listedEpisodes.value;
+  const known = chronicle.value;
+  const list = episodes.value;
   return (
     <section class="pane episodes" aria-label="Episodes">
       <h2>
         Episodes <span class="count">{list.length > 0 && "choose one to replay it"}</span>
       </h2>
-      {list.length === 0 ? (
-        <p class="empty">None yet. Puts, elections, exchanges and joins appear here, to be replayed step by step.</p>
-      ) : (
+      <Doubt about={known} />
+      {list.length === 0 && known.kind === "current" && (
+        <p class="empty">
+          None seen yet. Puts, elections, exchanges and joins appear here, to be replayed step by step.
+        </p>
+      )}
+      {list.length > 0 && (
         <ol data-list>
           {list.map((episode) => (
-            <Item key={`${episode.kind} ${episode.end.serial}`} episode={episode} />
+            <Item key={episode.id} episode={episode} />
           ))}
         </ol>
       )}
+      {lastKnown(known)?.isCut === true && <p class="hint">Older ones are left out. The log has their steps.</p>}
     </section>
   );
 }
@@ -60,7 +53,7 @@ function Item({ episode }: { readonly episode: Episode }) {
       <button
         type="button"
         data-episode={kind}
-        aria-current={transcribed.value?.end.serial === end.serial || undefined}
+        aria-current={transcribed.value?.id === episode.id || undefined}
         onClick={() => play(episode)}
       >
         <span class="play-sign" role="img" aria-label="Play" />

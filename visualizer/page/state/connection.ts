@@ -1,10 +1,13 @@
 /**
  * The page's WebSocket. It reconnects automatically, sends requests to the server, and reports its state for display.
  */
+import { effect } from "@preact/signals";
 import type { Json } from "#protocol/trace";
 import type { ChartView, Drawing } from "../../chart/drawing.ts";
+import type { Chronicled } from "../../episodes/chronicle-view.ts";
 import { StreamHistory } from "../../history/history.ts";
 import {
+  type AskChronicle,
   closeCodes,
   type CountsFrame,
   type DoneFrame,
@@ -17,7 +20,7 @@ import {
   streamVersion,
   type Window,
 } from "../../history/stream.ts";
-import { forgetWorld, isSettled, phase, take, useServer } from "./model.ts";
+import { forgetWorld, isSettled, lacks, phase, take, useServer } from "./model.ts";
 
 /** The server sends something each second: after this long the connection is dead. */
 const deadAfterMs = 5000;
@@ -29,35 +32,36 @@ const layoutWithinMs = 300_000;
 
 let socket: WebSocket | null = null;
 
+// The nodes get time to answer whenever the page can hear them again.
+effect(() => {
+  isSettled.value = false;
+  if (phase.value !== "open" || lacks.value !== "") return undefined;
+  const timer = setTimeout(() => (isSettled.value = true), settledAfterMs);
+  return () => clearTimeout(timer);
+});
+
 export function connect(): void {
   const opened = new WebSocket(`ws://${location.host}/stream`);
   socket = opened;
   let dog: ReturnType<typeof setTimeout> | undefined;
-  let settleTimer: ReturnType<typeof setTimeout> | undefined;
   const expectMore = (): void => {
     clearTimeout(dog);
     dog = setTimeout(() => opened.close(), deadAfterMs);
   };
   opened.addEventListener("message", (event) => {
     expectMore();
-    const frame = JSON.parse(String(event.data)) as ServerFrame;
+    const frame = JSON.parse(String(event.data)) as ServerFrame | Chronicled;
     if (frame.type === "hello" && frame.version !== streamVersion) {
       phase.value = "outdated";
       opened.close();
       return;
     }
-    if (frame.type === "snapshot") {
-      phase.value = "open";
-      isSettled.value = false;
-      clearTimeout(settleTimer);
-      settleTimer = setTimeout(() => (isSettled.value = true), settledAfterMs);
-    }
+    if (frame.type === "snapshot") phase.value = "open";
     if ("id" in frame) settle(frame);
     else take(frame);
   });
   opened.addEventListener("close", (event) => {
     clearTimeout(dog);
-    clearTimeout(settleTimer);
     for (const { fail } of waiting.values()) fail(new Error("The connection to the inspector was lost."));
     waiting.clear();
     // No pane may see the empty world of an open page.
@@ -85,7 +89,7 @@ async function retry(code: number): Promise<void> {
 
 // ----------------------------------------------------------------------------------------------------------- questions
 
-type ServerAnswer = Window | Found | CountsFrame | DoneFrame | Layout;
+type ServerAnswer = Window | Found | Chronicled | CountsFrame | DoneFrame | Layout;
 
 interface PendingQuestion {
   done(answer: ServerAnswer): void;
@@ -155,6 +159,12 @@ export async function askCounts(of: "here" | "file"): Promise<CountsFrame> {
 export async function askSearch(query: LineQuery, after: number): Promise<Found | null> {
   const answer = await ask({ type: "search", query, after }).catch(() => null);
   return answer?.type === "search" ? answer : null;
+}
+
+/** @returns null if the inspector does not answer. */
+export async function askChronicle(question: Omit<AskChronicle, "type" | "id">): Promise<Chronicled | null> {
+  const answer = await ask({ type: "chronicle", ...question }).catch(() => null);
+  return answer?.type === "chronicle" ? answer : null;
 }
 
 export const askMermaid = (machine: string) => ask({ type: "mermaid", machine }) as Promise<DoneFrame>;

@@ -4,6 +4,7 @@ import { batch, computed, signal } from "@preact/signals";
 import { isMessageRecord } from "../../cluster/causes.ts";
 import { Knowledge } from "../../cluster/knowledge.ts";
 import { StreamHistory } from "../../history/history.ts";
+import { current, type Known, unknown } from "../../history/known.ts";
 import { isMilestone, newestMilestones } from "../../history/milestones.ts";
 import type {
   ActorNow,
@@ -15,12 +16,13 @@ import type {
   ServerFrame,
   SnapshotFrame,
 } from "../../history/stream.ts";
-import { entryOf, markOf, InspectedState } from "../../history/world.ts";
+import { markOf, InspectedState } from "../../history/world.ts";
 import { steady } from "../widgets/memo.ts";
 import { afterPaint } from "./pace.ts";
 import { go, route } from "./route.ts";
 import { tests } from "../application/tests.ts";
 import { workbench } from "../workbench/workbench.ts";
+import type { ChronicleView } from "../../episodes/chronicle-view.ts";
 import { Departures } from "../../application/departures.ts";
 import { conditionOf, faultless, type Faults, type NodeCondition } from "../../cluster/faults.ts";
 
@@ -35,10 +37,15 @@ export const phase = signal<Phase>("connecting");
 export const hello = signal(opening.hello);
 export const link = signal<"connected" | "disconnected" | "closed">("connected");
 export const charts = signal(opening.definitions.machines);
-/** True once a snapshot has come, and the nodes have had some seconds to answer. */
+/** True once the page has heard the nodes for some seconds, in which each that runs has answered. */
 export const isSettled = signal(false);
 /** Records that the page or its server left out, since the page was opened. */
 export const missed = signal(0);
+
+/** Changes when the server's chronicle has. */
+export const revision = signal(0);
+/** The server's last answer about it. Panes read it through chronicle.ts. */
+export const chronicled = signal<ChronicleView | null>(null);
 
 /** The number of entries that the page keeps. It requests older ones from the server. */
 const maxTail = 8000;
@@ -147,6 +154,7 @@ interface ShownState {
   readonly actors: ReadonlyMap<string, ActorNow>;
   readonly remembered: readonly ActorNow[];
   readonly faults: Faults;
+  readonly isCut: boolean;
 }
 
 /** The displayed state: the live one, or that right after the selected entry. */
@@ -159,6 +167,7 @@ export const world = computed<ShownState>(() => {
     actors: new Map(shownWorld.actors),
     remembered: shownWorld.remembered,
     faults: faultsOf(shownWorld),
+    isCut: shownWorld.isCut,
   };
 });
 
@@ -180,7 +189,9 @@ export const presentFaults = steady(() => {
 });
 
 export function nodeCondition(node: string): NodeCondition {
-  return conditionOf(faults.value, node, nodes.value.get(node)?.state === "live");
+  const condition = conditionOf(faults.value, node, nodes.value.get(node)?.state === "live");
+  const isAwaited = isCutOff.value || (!nodes.value.has(node) && isLive.value && !isSettled.value);
+  return condition === "gone" && isAwaited ? "not known" : condition;
 }
 
 /** What the live page keeps of the actors of applications that have gone. */
@@ -197,19 +208,17 @@ export const moves = computed<readonly LogEntry[]>(() => {
   return [...movesList];
 });
 
-/** The loaded stretch of entries, preceded by the earlier moves and marks, and followed by the later moves. */
-export const slowMaterial = computed<readonly StreamEntry[]>(() => {
-  const here = slowStretch.value;
-  const from = here[0]?.serial ?? 0;
-  const to = here.at(-1)?.serial ?? 0;
-  const older: StreamEntry[] = [...moves.value, ...marksList.flatMap(entryOf)].filter(({ serial }) => serial < from);
-  return older
-    .sort((a, b) => a.serial - b.serial)
-    .concat(
-      here,
-      moves.value.filter(({ serial }) => serial > to),
-    );
-});
+/**
+ * Returns the context that an entry's actor had before it. Each stretch begins with the last snapshot of every actor, so
+ * this does not depend on how long the actor has rested.
+ */
+export function actorBefore(entry: LogEntry): Known<Pick<ActorNow, "context" | "lastStep">> {
+  const history = historyOf(entry.serial);
+  if (history === null) return unknown("yet");
+  const actor = history.worldAt(entry.serial - 1).actors.get(entry.record.actor);
+  if (entry.before !== undefined) return current({ context: entry.before, lastStep: null });
+  return actor === undefined ? unknown("before the actor's first report") : current(actor);
+}
 
 export const marks = computed<readonly TimelineMark[]>(() => {
   reads(calm.value, hello.value, phase.value);
@@ -377,6 +386,7 @@ function apply(frames: readonly ServerFrame[]): void {
     else if (frame.type === "snapshot") takeSnapshot(frame);
     else if (frame.type === "delta") {
       link.value = frame.link;
+      revision.value = frame.revision ?? 0;
       if (frame.first !== first.peek().serial)
         first.value = { serial: frame.first, time: frame.firstTime ?? first.peek().time };
       for (const entry of frame.entries) takeEntry(entry);
@@ -392,8 +402,9 @@ function takeSnapshot(frame: SnapshotFrame): void {
   first.value = { serial: frame.first, time: frame.firstTime };
   tail = new StreamHistory(frame.base, frame.entries);
   live = new InspectedState(frame.base);
-  departures = new Departures();
-  for (const entry of frame.entries) advance(entry);
+  departures = new Departures(frame.departures);
+  for (const entry of frame.entries) live.take(entry);
+  revision.value = -frame.serial;
   liveVersion.value += 1;
   movesList = [...frame.moves, ...frame.entries.filter(isMilestone)];
   marksList = [...frame.marks];
@@ -423,8 +434,6 @@ function takeEntry(entry: StreamEntry): void {
   advance(entry);
   if (!isMessageRecord(entry)) liveVersion.value += 1;
   if (entry.what !== "record" || isMilestone(entry)) newsCount += 1;
-  // The replay of the page's own put does not wait for the next second.
-  if (entry.what === "record" ? "followed" in entry.record.data : "put" in entry) calmAt = -Infinity;
   if (isMilestone(entry)) {
     if (entry.record.machine === "peer") movedAt = performance.now();
     movesList.push(entry);

@@ -1,6 +1,6 @@
 /** Asks the inspector for the lines of a pane, because a page has only the newest entries. */
 import { computed, effect, type ReadonlySignal, signal } from "@preact/signals";
-import { joinedLines } from "../../history/lines.ts";
+import { continuedBy } from "../../history/lines.ts";
 import type { Found, LineQuery } from "../../history/stream.ts";
 import { askSearch } from "./connection.ts";
 import { calm, missed, phase, tailEntries } from "./model.ts";
@@ -31,9 +31,9 @@ export function searchFor(query: ReadonlySignal<LineQuery | null>): ReadonlySign
     if (asked !== to) return;
     isAsking = false;
     if (next === null) return;
-    const entries = joinedLines(earlier?.entries ?? [], next.entries);
-    lastFound.value = entries;
-    answer.value = { to, found: { ...next, entries, isCut: next.isCut || earlier?.isCut === true } };
+    const whole = earlier === null ? next : continuedBy(to, earlier, next);
+    lastFound.value = whole.entries;
+    answer.value = { to, found: whole };
   };
   effect(() => {
     reads(query.value, shortfall.value);

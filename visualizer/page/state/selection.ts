@@ -3,11 +3,12 @@ import { computed, effect } from "@preact/signals";
 import type { EnsembleSize } from "#protocol/consensus/size";
 import { groupOf, nameOf, usersFirst } from "../../history/active-state.ts";
 import { placementCommand, type PlacementView } from "../../cluster/placement-view.ts";
+import { lastKnown } from "../../history/known.ts";
 import { LineText } from "../../history/line-text.ts";
 import type { ActorNow, LogEntry, MachineChart } from "../../history/stream.ts";
 import { command } from "./connection.ts";
 import { steady } from "../widgets/memo.ts";
-import { charts, cursor, departed, hello, knowledge, moves, nodes, world, phase } from "./model.ts";
+import { charts, chronicled, departed, hello, isCutOff, knowledge, nodes, world, phase } from "./model.ts";
 import { go, route } from "./route.ts";
 import { notShards, storeNameOf } from "./shards.ts";
 import { isTask } from "../../application/task-chart.ts";
@@ -15,7 +16,6 @@ import { played, tests } from "../application/tests.ts";
 import { isWorkbench, simulated } from "../workbench/workbench.ts";
 import { durableActor, durableChart } from "../durable/durable-state.ts";
 import { members, surveyedEnsembles } from "./members.ts";
-import { lastExchanges } from "../../episodes/last-runs.ts";
 import { reads } from "./reads.ts";
 import { replayed, scene, scenes, transcribedMachine } from "../replay/replay.ts";
 
@@ -186,17 +186,14 @@ function clientActors(machine: string): ActorNow[] {
   return [...placed(holders, "held"), ...placed(queue, "claiming.waiting")];
 }
 
-const running = computed(() =>
-  actors.value.filter(({ machine, actor }) => machine === chart.value?.name && groupOf(actor) === chartGroup.value),
-);
+/** The actors of a cluster that run the chosen machine. */
+export const runningActors = computed(() => knowledge.value.actorsOf(chart.value?.name ?? "", chartGroup.value));
+const running = computed(() => lastKnown(runningActors.value) ?? []);
 
-export const movesSoFar = computed(() => moves.value.filter(({ serial }) => serial <= (cursor.value ?? Infinity)));
-
-const exchanges = computed(() =>
-  hasTokens.value && chart.value?.name === "exchange" && replayed.value === null
-    ? lastExchanges(movesSoFar.value, group.value)
-    : [],
-);
+const exchanges = computed(() => {
+  const isShown = hasTokens.value && chart.value?.name === "exchange" && replayed.value === null && !isCutOff.value;
+  return isShown && chronicled.value?.ensemble === group.value ? chronicled.value.runs : [];
+});
 
 /** On the chart of the exchange, the last run of each node that runs none now. The newest comes first. */
 export const lastRuns = computed(() =>

@@ -2,15 +2,9 @@
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { Json } from "#protocol/trace";
+import { current, type Known, unknown } from "../../history/known.ts";
 import { command } from "../state/connection.ts";
-import { phase } from "../state/model.ts";
-
-export interface Reply<T> {
-  readonly result?: T | undefined;
-  readonly problem?: string;
-  /** The result is that of the previous question. */
-  readonly isStale?: true;
-}
+import { lacks, phase } from "../state/model.ts";
 
 interface ReplyOptions {
   /** Makes it ask only until it has an answer, and again when this text changes. */
@@ -30,9 +24,9 @@ export function useReply<T>(
   name: string,
   args: Readonly<Record<string, Json>> | null,
   { version, pauseMs = 1000, maxPauseMs = pauseMs, keepsStale }: ReplyOptions = {},
-): Reply<T> {
+): Known<T> {
   const question = JSON.stringify([args, version]);
-  const reply = useSignal<Reply<T> & { readonly question?: string }>({});
+  const reply = useSignal<{ readonly question?: string; readonly known: Known<T> }>({ known: unknown("yet") });
   useEffect(() => {
     let isWanted = phase.value !== "connecting";
     const ask = async (): Promise<void> => {
@@ -40,21 +34,34 @@ export function useReply<T>(
       const askedAt = performance.now();
       const { ok, result, message } = await command(name, args);
       if (!isWanted) return;
-      reply.value = ok ? { question, result: result as T } : { question, problem: message };
+      reply.value = { question, known: ok ? current(result as T) : { kind: "unknown", why: message, isFault: true } };
       const restMs = Math.min(maxPauseMs, restPerWork * (performance.now() - askedAt));
       if (!ok || version === undefined) setTimeout(() => void ask(), Math.max(pauseMs, restMs));
     };
+    // The same question may come again, and must not find its old answer then.
+    if (args === null && reply.peek().question !== undefined) reply.value = { known: unknown("yet") };
     void ask();
     return () => void (isWanted = false);
   }, [question, phase.value]);
-  if (reply.value.question === question) return reply.value;
-  return keepsStale ? { result: reply.value.result, isStale: true } : {};
+  const { known } = reply.value;
+  const isStale = reply.value.question !== question;
+  if (isStale && (keepsStale !== true || known.kind === "unknown"))
+    return unknown(lacks.value === "" ? "yet" : `without ${lacks.value}`);
+  if (known.kind === "unknown" || (!isStale && lacks.value === "")) return known;
+  return {
+    kind: "old",
+    value: known.value,
+    why: lacks.value === "" ? "" : `This is not current without ${lacks.value}.`,
+  };
 }
 
-export function Problem({ reply: { problem } }: { readonly reply: Reply<unknown> }) {
-  return problem === undefined ? null : (
-    <p class="problem" role="alert">
-      {problem}
+/** Says why a value is old or unknown. */
+export function Doubt({ about }: { readonly about: Known<unknown> }) {
+  if (about.kind === "current" || about.why === "") return null;
+  const isFault = about.kind === "unknown" && about.isFault;
+  return (
+    <p class={isFault ? "problem" : "empty"} role={isFault ? "alert" : undefined} data-known={about.kind}>
+      {about.why}
     </p>
   );
 }
