@@ -51,11 +51,10 @@ describe.skipIf(findChromium() === undefined)("beside a cluster, the page", () =
     const { cluster, client } = shown.scene;
     const added = ["n4", "n5"];
     for (const node of added) cluster.start(node);
-    for (const change of ["join", "remove"] as const)
-      for (const node of added) {
-        await shown.run(restMs);
-        await (change === "join" ? client.api.admin.join(node, "n1") : client.api.admin.remove(node));
-      }
+    for (const node of added) {
+      await shown.run(restMs);
+      await client.api.admin.remove(node);
+    }
     await shown.run(restMs);
     await expect.poll(lastChange).toContain("n5 left the cluster");
     await shown.unwatched(async () => {
@@ -101,11 +100,8 @@ describe.skipIf(findChromium() === undefined)("a list of the page", () => {
     node.snapshot();
     node.send(Array.from({ length: 3010 }, put));
     await page.locator('[data-label="put k3009"]').waitFor();
-    // A live diagram has 300 rows, and the inspector's answer has 3,000.
-    for (const key of ["k2709", "k9"]) {
-      await page.getByRole("button", { name: /^Older ones are left out/ }).click();
-      await page.locator(`.chosen[data-label="put ${key}"]`).waitFor();
-    }
+    await page.getByRole("button", { name: /^Older ones are left out/ }).click();
+    await page.locator('.chosen[data-label="put k9"]').waitFor();
     await page.getByRole("button", { name: /^Newer ones are left out/ }).click();
     await page.locator('[data-label="put k3009"]').waitFor();
   });

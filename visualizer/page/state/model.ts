@@ -114,8 +114,9 @@ export const lastSerial = computed(() => {
   return tail.last;
 });
 
+/** Under load the page's own entries have holes, and only the server has what was in them. */
 function historyOf(serial: number): StreamHistory | null {
-  if (tail.has(serial)) return tail;
+  if (tail.entries[tail.indexOf(serial)]?.serial === serial) return tail;
   const piece = past.value;
   return piece?.has(serial) === true ? piece : null;
 }
