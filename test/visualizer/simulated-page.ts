@@ -198,7 +198,7 @@ export class SimulatedPage {
           "no answer": !/not known (yet|without)|Searching …/i.test(text),
           leader:
             leaders.every((one) => one === (leader?.node ?? "")) && (place !== "view=cluster" || leaders.length > 0),
-          "no leader": leader === undefined || !/Nobody leads demo|demo has (no|lost its) leader/.test(text),
+          "no leader": leader === undefined || !/Nobody leads demo|demo has (no|lost its) leader(?! here)/.test(text),
           markers: !isEverywhere || String(tokens.map(([node]) => node).sort()) === String(running),
           states: tokens.every(([node, state]) => isSafe(node, state)),
           "none runs": !isEverywhere || running.length === 0 || !text.includes("None runs"),
