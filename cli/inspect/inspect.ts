@@ -19,6 +19,7 @@ import { applicationKey } from "./application-key.ts";
 import type { InspectOptions } from "./options.ts";
 import { healthCommands } from "./health-command.ts";
 import { kvCommands, stepDownCommand } from "./inspector-commands.ts";
+import { lockCommands } from "./lock-command.ts";
 import { placementCommands } from "./placement-command.ts";
 import { type Terminal, toJson } from "../terminal/output.ts";
 import { maxDocumentBytes, openInput, readInput } from "#common/input/input-files";
@@ -205,6 +206,7 @@ export async function openInspector(options: OpenOptions): Promise<Inspector> {
       ...healthCommands(poller),
       ...placementCommands(poller),
       ...kvCommands(client, poller),
+      ...lockCommands(poller),
       ...actors.commands,
       ...stepDownCommand(bus, systemClock),
       ...options.commands,

@@ -1,14 +1,22 @@
 /** What the inspector's page may ask for: keys through a client, a leader's step down, and faults of a local cluster. */
 import { createHash } from "node:crypto";
 import { QuorateError } from "#common/errors";
+import { escapeControls } from "#common/control-characters";
+import { lifetimeMsOf } from "#common/input/units";
+import { maxTtlMs } from "#protocol/operations/expiry";
 import { type AdminCode, adminRequest } from "#protocol/messages";
 import type { Bus, Clock } from "#protocol/ports";
 import type { Json } from "#protocol/trace";
-import type { QuorateClient } from "#services/types/public-types";
+import type { Entry, QuorateClient, WriteOptions } from "#services/types/public-types";
 import { type Store, storeNamed } from "#services/client/stores";
 import type { CommandArgs, CommandPort } from "#visualizer/server/commands";
 import type { NodeFaults } from "../node/fault-bus.ts";
 import { showValue, valueJson } from "#services/rpc/values/value-text";
+import { isOfSession } from "#services/rpc/values/entry";
+import { writable } from "#services/transfer/long-json-encoder";
+import { valueOf } from "#services/transfer/records";
+import { isPlainJson, toTagged } from "#services/transfer/tagged-json";
+import type { KeyFacts } from "#visualizer/cluster/key-form";
 import { typedValueOf } from "#services/transfer/value-types";
 import { listedEntries } from "./listed-entries.ts";
 
@@ -29,49 +37,82 @@ function whole(args: CommandArgs, name: string, most: number): number {
 }
 
 /** The page sends the text that was typed, because its own JSON parser would round long numbers. */
-function valueIn({ typed, value }: CommandArgs): unknown {
-  return typeof typed === "string" ? typedValueOf(typed) : (value ?? null);
+function valueIn({ typed, value, isTagged }: CommandArgs): unknown {
+  if (typeof typed !== "string") return value ?? null;
+  return isTagged === true ? writable(valueOf(typed, "tagged", true, () => undefined)) : typedValueOf(typed);
+}
+
+/** @throws QuorateError INVALID_ARGUMENT unless the argument `lifetime` is a duration with a unit. */
+function ttlMsIn(args: CommandArgs): number {
+  const ttlMs = Math.ceil(lifetimeMsOf(text(args, "lifetime")) ?? 0);
+  if (ttlMs >= 1 && ttlMs <= maxTtlMs) return ttlMs;
+  throw new QuorateError(
+    "INVALID_ARGUMENT",
+    'a lifetime is a duration with a unit, such as 60s or 30d, up to 100 years. A put or an update also takes "forever"',
+  );
+}
+
+/** A write keeps the deadline and the session of its entry, unless it names another lifetime. */
+function lifetimeIn(args: CommandArgs, otherwise: WriteOptions = { keepTtl: true }): WriteOptions {
+  const { lifetime = "" } = args;
+  if (lifetime === "") return otherwise;
+  return lifetime === "forever" ? {} : { ttlMs: ttlMsIn(args) };
+}
+
+function factsOf(entry: Entry<unknown>): KeyFacts {
+  const { key, version, expiresInMs } = entry;
+  return { key, version, ...(expiresInMs !== undefined && { expiresInMs }), isOfSession: isOfSession(entry) };
 }
 
 /** Values may be anything that msgpack carries. If JSON would turn a number into a string, `text` has it as a number. */
-function shown(entry: { readonly key: string; readonly value: unknown; readonly version: string } | undefined): Json {
+function shown(entry: Entry<unknown>): Json {
+  const value = JSON.parse(valueJson(entry.value)) as Json;
+  const text = typeof entry.value === "string" ? valueJson(entry.value) : showValue(entry.value);
+  return { ...factsOf(entry), value, ...(text !== JSON.stringify(value) && { text }) };
+}
+
+/** The value is an indented text that gives the same value when it is written back. What JSON lacks has tags. */
+function editable(entry: Entry<unknown> | undefined): Json {
   if (entry === undefined) return null;
-  const plain = JSON.parse(valueJson(entry)) as { readonly value: Json };
-  const text = typeof entry.value === "string" ? undefined : showValue(entry.value);
-  return text === undefined || text === JSON.stringify(plain.value) ? plain : { ...plain, text };
+  const isTagged = !isPlainJson(entry.value);
+  const value = (isTagged ? toTagged(entry.value) : entry.value) as Json;
+  return { ...factsOf(entry), value, text: escapeControls(JSON.stringify(value, null, 2)), isTagged };
 }
 
 /** @param poller lists and watches the keys. */
 export function kvCommands(client: QuorateClient, poller: QuorateClient = client): CommandsByName {
   const of = (args: CommandArgs) => storeNamed(client, text(args, "ensemble"));
   const key = (args: CommandArgs): string => text(args, "key");
-  const changing = (args: readonly string[], run: CommandPort["run"]): CommandPort => ({
+  const changing = (
+    names: readonly string[],
+    change: (store: Store<unknown>, args: CommandArgs) => Promise<Entry<unknown> | void>,
+  ): CommandPort => ({
     changes: true,
-    args: ["ensemble", "key", ...args],
-    run,
+    args: ["ensemble", "key", ...names],
+    run: async (args): Promise<Json> => {
+      const written = await change(await of(args), args);
+      return written === undefined ? {} : { version: written.version };
+    },
   });
+  const ofWrite = ["value", "typed", "isTagged", "lifetime"];
   return {
     "kv.get": {
       changes: false,
       args: ["ensemble", "key"],
-      run: async (args) => shown(await (await of(args)).get(key(args))),
+      run: async (args) => editable(await (await of(args)).get(key(args))),
     },
     "kv.list": {
       changes: false,
       args: ["ensemble", "prefix", "seen"],
       run: async (args) => listOnChange(await storeNamed(poller, text(args, "ensemble")), args),
     },
-    "kv.put": changing(["value", "typed"], async (args) => shown(await (await of(args)).put(key(args), valueIn(args)))),
-    "kv.create": changing(["value", "typed"], async (args) =>
-      shown(await (await of(args)).create(key(args), valueIn(args))),
+    "kv.put": changing(ofWrite, (store, args) => store.put(key(args), valueIn(args), lifetimeIn(args))),
+    "kv.create": changing(ofWrite, (store, args) => store.create(key(args), valueIn(args), lifetimeIn(args, {}))),
+    "kv.update": changing([...ofWrite, "version"], (store, args) =>
+      store.update(key(args), text(args, "version"), valueIn(args), lifetimeIn(args)),
     ),
-    "kv.update": changing(["value", "typed", "version"], async (args) =>
-      shown(await (await of(args)).update(key(args), text(args, "version"), valueIn(args))),
-    ),
-    "kv.delete": changing([], async (args) => {
-      await (await of(args)).delete(key(args));
-      return {};
-    }),
+    "kv.touch": changing(["lifetime"], (store, args) => store.touch(key(args), ttlMsIn(args))),
+    "kv.delete": changing([], async (store, args) => void (await store.delete(key(args)))),
   };
 }
 

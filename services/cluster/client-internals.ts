@@ -36,8 +36,12 @@ export interface StoreInternals {
   withEnsembles<T>(options: CallOptions, work: (ensembles: readonly EnsembleName[]) => Promise<T>): Promise<T>;
   /** Returns the calls of one of those ensembles. */
   open(ensemble: EnsembleName): EnsembleClient;
-  /** Yields the locks, elections and semaphores that have a holder or a waiter: those with this name, or all. */
-  readClaimedLocks(name: string | undefined, options: CallOptions): AsyncIterable<ClaimedLock>;
+  /** Yields the locks, elections and semaphores that have a holder or a waiter: those with this name, or all accepted keys. */
+  readClaimedLocks(
+    name: string | undefined,
+    options: CallOptions,
+    accepts?: (key: string) => boolean,
+  ): AsyncIterable<ClaimedLock>;
   /** Like `EnsembleClient.clear`. @param onDeleted receives the number of entries in each deleted batch. */
   clear(selector: Selector, options: CallOptions | undefined, onDeleted: (count: number) => void): Promise<number>;
 }

@@ -73,7 +73,7 @@ async function choose(label: string, name: string): Promise<void> {
 /** @returns `ok`, or the code of the error: on a busy machine any call can fail. */
 async function operate(operation: string): Promise<string | null> {
   await page.locator(`[data-operation="${operation}"]`).click();
-  return page.locator("[data-result]:first-child:not([data-result=waiting])").getAttribute("data-result");
+  return page.locator(`[data-result]:not([data-result=waiting]):has-text("${operation} ")`).getAttribute("data-result");
 }
 
 /** Opened: on a busy machine further elections may have followed. */
@@ -171,22 +171,22 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     await counted("[data-key]", 1);
     await page.getByLabel("Prefix").fill("");
     await page.locator('input[name="key"]').fill("alice");
-    await page.locator('input[name="value"]').fill('{"balance":10}');
+    await page.locator('[name="value"]').fill('{"balance":10}');
     await eventually(
       "put and update",
       async () => (await operate("put")) === "ok" && (await operate("update")) === "ok",
     );
     await page.locator('[data-key="alice"]', { hasText: '{"balance":10}' }).waitFor();
-    await page.locator('input[name="version"]').fill("0.0");
+    await putSurely(client.ensemble("demo"), "alice", { balance: 11 });
     await eventually("refused", async () => (await operate("update")) === "PRECONDITION_FAILED");
     await eventually("read", async () => (await operate("get")) === "ok");
-    await expect.poll(() => page.locator("[data-result]").first().innerText()).toContain('{"balance":10}');
+    await expect.poll(() => page.locator('[name="value"]').inputValue()).toContain('"balance": 11');
     // Keys and values are text, whatever they hold.
     await page.locator('input[name="key"]').fill("<b class=foreign>bob</b>");
-    await page.locator('input[name="value"]').fill("<img class=foreign src=x>");
+    await page.locator('[name="value"]').fill("<img class=foreign src=x>");
     await eventually("written", async () => (await operate("put")) === "ok");
     await page.locator('[data-result="ok"]', { hasText: "<b class=foreign>bob</b>" }).first().waitFor();
-    await page.locator('[data-result="ok"]', { hasText: "<img class=foreign src=x>" }).first().waitFor();
+    await page.locator("[data-key]", { hasText: "<img class=foreign src=x>" }).first().waitFor();
     expect(await page.locator(".foreign").count()).toBe(0);
   });
 
@@ -413,10 +413,11 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     const first = await demo.acquire("report", { session });
     for (let n = 0; n < 2; n += 1) demo.acquire("report", { session }).catch(() => undefined);
     await show("locks");
-    await page.locator('[data-lock="report"] [data-sessions="queue 2"]').waitFor();
+    await page.locator('[data-lock="report"] [data-claims="2"]').waitFor();
+    await page.locator('[data-lock="report"] button').click();
     for (const state of ["held", "claiming.waiting"]) await page.locator(`.on[data-state="${state}"]`).waitFor();
     await first?.release();
-    await page.locator('[data-lock="report"] [data-sessions="queue 1"]').waitFor();
+    await page.locator('[data-lock="report"] td:last-child[data-claims="1"]').waitFor();
     await demo.election("boss").campaign({ session });
     await page.locator('[data-lock="boss"] button').click();
     await page.locator('[aria-label="Statechart candidate"] .on[data-state="leading"]').waitFor();
@@ -467,11 +468,11 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     await of.locator("main.view-keys").waitFor();
     await reach('input[name="key"]');
     await keyboard.type("bob");
-    await reach('input[name="value"]');
+    await reach('[name="value"]');
     await keyboard.type("1");
     await reach('[data-operation="put"]');
     await keyboard.press("Enter");
-    await of.locator("[data-result]:not([data-result=waiting])").waitFor();
+    await of.locator("[data-result]:not([data-result=waiting])", { hasText: "put bob" }).waitFor();
     await reach('[data-view="log"]', "Shift+Tab");
     await keyboard.press(" ");
     await of.locator("main.view-log [data-log]").first().waitFor();

@@ -249,7 +249,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await page.goto("about:blank");
       await page.goto(url);
       await showView(page, "keys");
-      await see('[data-operation="put"]', "put in archive");
+      await see(".key-form h2", "a key of archive");
       const held = Object.values((await client.status()).ensembles).filter(({ views }) =>
         views[0]?.some((peer) => peer.startsWith("n3")),
       );

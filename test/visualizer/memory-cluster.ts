@@ -4,6 +4,7 @@ import { ClusterClock } from "#api/test-cluster/clocks";
 import { NodeProcess } from "#api/test-cluster/node-process";
 import { assembleClient } from "#api/wiring/assemble-client";
 import { kvCommands } from "#cli/inspect/inspector-commands";
+import { lockCommands } from "#cli/inspect/lock-command";
 import { placementCommands } from "#cli/inspect/placement-command";
 import { catalogue } from "#machines/catalogue";
 import { defaultSettings } from "#protocol/settings";
@@ -46,7 +47,7 @@ export async function startInspectedCluster(
   const inspector = await startInspector({
     ...{ bus: network.bus("inspector", "b1"), random, port: 0, machines: catalogue, cluster: "test" },
     clock: { ...systemClock, now: () => systemClock.now() + skippedMs },
-    commands: { ...kvCommands(client), ...placementCommands(client) },
+    commands: { ...kvCommands(client), ...lockCommands(client), ...placementCommands(client) },
     log: { write: () => {} },
     ...access,
   });

@@ -406,7 +406,7 @@ export interface AskMermaid {
   readonly machine: string;
 }
 
-/** What a page may send at once: a put of a small value. */
-export const maxPageFrameBytes = 8192;
+/** What a page may send at once: a put of a large value, as indented JSON. */
+export const maxPageFrameBytes = 4 * 2 ** 20;
 
 export type PageFrame = AskLayout | AskMermaid | AskWindow | AskSearch | AskChronicle | AskCounts | CommandFrame;

@@ -98,7 +98,7 @@ export function App() {
       ) : (
         <main class={`panes view-${route.value.view}${hasButtons() ? " has-buttons" : ""}`}>
           {viewOf(route.value.view)}
-          {route.value.view !== "actors" && <SideHandle />}
+          {!["actors", "locks"].includes(route.value.view) && <SideHandle />}
         </main>
       )}
       <Later at={lastStage} space="timeline">
@@ -137,9 +137,9 @@ function Views({ names, label, look }: Readonly<{ names: readonly PageView[]; la
   );
 }
 
-/** In the views of locks and actors, the machine and the node of the route mean something else. */
+/** In the view of actors, the machine and the node of the route mean something else. */
 function keepsSubject(from: PageView, to: PageView): boolean {
-  return from !== "locks" && from !== "actors" && to !== "actors";
+  return from !== "actors" && to !== "actors";
 }
 
 function Application() {
@@ -301,10 +301,9 @@ function viewOf(view: PageView): ComponentChildren {
       );
     case "locks":
       return (
-        <>
-          <ChartPane />
+        <Later>
           <LockList />
-        </>
+        </Later>
       );
     case "actors":
       return <DurablePane />;

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { afterClick, type Draft, noDraft, typedEvent } from "#visualizer/application/drafts";
-import { emptyForm, withChosenKey, withTypedKey, withVersion } from "#visualizer/cluster/key-form";
+import { emptyForm, withChosenKey, withRead, withTypedKey, withVersion } from "#visualizer/cluster/key-form";
 
 it("a typed payload goes with the clicked event, whatever was refused or taken before", () => {
   for (const type of ["", "REFUSED", "ADD"])
@@ -34,7 +34,7 @@ it("a wildcard takes its type from the payload, and any other event refuses a fo
 
 it("the form of keys never has the version of another key, or a value that was sent for one", () => {
   const name = fc.record({ ensemble: fc.constantFrom("a", "b"), key: fc.constantFrom("alice", "note") });
-  const steps = fc.array(fc.tuple(fc.constantFrom("choose", "type", "put", "reply"), name));
+  const steps = fc.array(fc.tuple(fc.constantFrom("choose", "type", "put", "reply", "read"), name));
   fc.assert(
     fc.property(steps, (all) => {
       let form = emptyForm;
@@ -42,7 +42,10 @@ it("the form of keys never has the version of another key, or a value that was s
         if (what === "choose") form = withChosenKey(form, one);
         else if (what === "type") form = withTypedKey(form, one.key);
         else if (what === "put") form = { ...form, value: `${form.ensemble}/${form.key}`, isSent: true };
-        else form = withVersion(form, one, `${one.ensemble}/${one.key}`);
+        else if (what === "read") {
+          const [text, asked] = [`${one.ensemble}/${one.key}`, { ...form, ...one }];
+          form = withRead(form, asked, { key: one.key, text, version: text, isTagged: false, isOfSession: false });
+        } else form = withVersion(form, one, `${one.ensemble}/${one.key}`);
         for (const field of [form.value, form.version]) expect(["", `${form.ensemble}/${form.key}`]).toContain(field);
       }
     }),

@@ -3,6 +3,7 @@ import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
 import { putSurely } from "#test/support/cluster";
+import { faultsOf } from "../faults.ts";
 import { startInspectedCluster } from "../memory-cluster.ts";
 import { showView } from "../views.ts";
 
@@ -16,20 +17,62 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
   afterAll(() => browser?.close());
 
   const texts = (selector: string) => () => page.locator(selector).allTextContents();
-  async function openKeys(values: Record<string, unknown>): Promise<void> {
+  const field = (name: string) => page.locator(`[name="${name}"]`);
+  const result = (code: string, hasText = "") => page.locator(`[data-result="${code}"]`, { hasText });
+  async function openKeys(values: Record<string, unknown>, query = "") {
     const { client, inspector } = await startInspectedCluster({ showValues: true, controls: true });
     for (const [key, value] of Object.entries(values)) await putSurely(client.ensemble("demo"), key, value);
     await page.setViewportSize({ width: 1024, height: 600 });
-    await page.goto(`${inspector.url}#/c/test/e/demo?view=keys`);
+    await page.goto(`${inspector.url}#/c/test/e/demo?view=keys${query}`);
+    return client.ensemble("demo");
   }
-  async function call(operation: string, key: string, value: string, result: string) {
-    await page.locator('[name="key"]').fill(key);
-    await page.locator('[name="value"]').fill(value);
+  async function call(operation: string, key: string, value: string, code: string) {
+    await field("key").fill(key);
+    await field("value").fill(value);
     await page.locator(`[data-operation="${operation}"]`).click();
-    const cell = page.locator(`tr:first-child[data-result="${result}"] td`).nth(2);
-    await cell.waitFor();
-    return cell;
+    await result(code, operation).waitFor();
+    return result(code);
   }
+
+  it("shows a lifetime, keeps it when the key is edited, and removes it on request", async () => {
+    const demo = await openKeys({});
+    await demo.put("lease", "v1", { ttlMs: 36_000_000 });
+    await expect.poll(texts('[data-key="lease"] [data-expires]')).toEqual([expect.stringMatching(/^in [\d.]+ h$/)]);
+    await page.locator('[data-key="lease"] button').click();
+    await result("ok", "get lease").waitFor();
+    await field("value").fill("v2");
+    await field("value").press("Enter");
+    await result("ok", "update lease").waitFor();
+    expect(await demo.get("lease")).toMatchObject({ value: "v2", expiresInMs: expect.any(Number) });
+    await field("lifetime").fill("forever");
+    await field("lifetime").press("Enter");
+    await page.locator("[data-stored]", { hasText: "expires never" }).waitFor();
+  });
+
+  it("opens a linked value whole and indented, and refuses its edit after somebody else's write", async () => {
+    const order = { items: Array.from({ length: 30 }, (_, n) => ({ sku: `article-${n}` })) };
+    const demo = await openKeys({ order }, "&key=order");
+    await expect.poll(() => field("value").inputValue()).toBe(JSON.stringify(order, null, 2));
+    for (const part of [field("key"), field("value"), page.locator("[data-stored]"), result("ok")]) {
+      const { y, width, height } = (await part.boundingBox())!;
+      expect({ isWide: width > 400, isInSight: y > 0 && y + height < 550 }).toEqual({ isWide: true, isInSight: true });
+    }
+    await demo.put("order", "theirs");
+    await field("value").fill("mine");
+    await field("value").press("Enter");
+    await result("PRECONDITION_FAILED").waitFor();
+    expect([await field("value").inputValue(), (await demo.get("order"))?.value]).toEqual(["mine", "theirs"]);
+    expect(await faultsOf(page)).toEqual([]);
+  });
+
+  it("puts a new key on Enter, and shows the spaces of its text", async () => {
+    await openKeys({});
+    await field("key").fill("pad");
+    await field("value").fill('"  pad  "');
+    await field("value").press("Enter");
+    await result("ok", "put pad").waitFor();
+    expect(await page.locator('[data-key="pad"] .changed').innerText()).toBe('"  pad  "');
+  });
 
   it("shows a long integer as it can be written back", async () => {
     await openKeys({ big: { id: 9007199254740993n } });
@@ -52,13 +95,6 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     expect(await colourOf("ok")).not.toBe(await colourOf("PRECONDITION_FAILED"));
   });
 
-  it("leaves room for the results beside a long key", async () => {
-    await openKeys({});
-    const cell = await call("put", "k".repeat(300), "some words of a value", "ok");
-    const table = await page.locator(".results").boundingBox();
-    expect((await cell.boundingBox())!.width).toBeGreaterThan(table!.width / 4);
-  });
-
   it("applies a prefix while it is paused", async () => {
     await openKeys({ alice: 1, bob: 2 });
     await expect.poll(texts("[data-key] th")).toEqual(["alice", "bob"]);
@@ -68,12 +104,28 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await expect.poll(texts("[data-key] th")).toEqual(["bob"]);
   });
 
+  it("names the ensemble that has no locks, leads to the one that has, and pages through them", async () => {
+    const { client, inspector } = await startInspectedCluster();
+    await client.admin.ensureEnsemble("accounts", { members: ["n1", "n2", "n3"] }, { timeoutMs: 300_000 });
+    const demo = client.ensemble("demo");
+    const session = await demo.session({ ttlMs: 3_600_000 });
+    await Promise.all(Array.from({ length: 51 }, (_, n) => demo.acquire(`job-${100 + n}`, { session })));
+    await page.goto(`${inspector.url}#/c/test?view=locks`);
+    await page.getByText("No lock is in use in accounts").waitFor();
+    await page.locator("[data-elsewhere] button", { hasText: "demo" }).click();
+    await page.getByRole("button", { name: "Next page" }).click();
+    await expect.poll(texts("[data-lock] strong")).toEqual(["job-150"]);
+    await page.getByLabel("Find a lock").fill("107");
+    await expect.poll(texts("[data-lock] strong")).toEqual(["job-107"]);
+    expect(await faultsOf(page)).toEqual([]);
+  });
+
   it("has the messages and the locks of all shards of a keyspace", async () => {
     const { client, inspector } = await startInspectedCluster();
     await client.admin.ensureKeyspace("shop", { shards: 4 }, { timeoutMs: 300_000 });
     const [shop, names] = [client.keyspace("shop"), ["apple", "bread", "cheese", "dates"]];
     await page.goto(`${inspector.url}#/c/test/e/shop?view=locks`);
-    await page.getByText("knows of no lock in use").waitFor();
+    await page.getByText("No lock is in use in shop").waitFor();
     for (const name of names) await shop.put(name, 1);
     await showView(page, "sequence");
     for (const name of names) {

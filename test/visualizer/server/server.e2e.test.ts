@@ -206,7 +206,7 @@ describe("security", () => {
     const pages = [];
     for (let i = 0; i < maxPages; i += 1) pages.push(await openTrustedPage());
     expect(await openPage({ cookie: await cookie(), origin: origin() }).closed).toBe(4001);
-    pages[0]?.socket.send("x".repeat(10_000));
+    pages[0]?.socket.send("x".repeat(4 * 2 ** 20 + 1));
     expect(await pages[0]?.closed).toBe(1009);
   });
 

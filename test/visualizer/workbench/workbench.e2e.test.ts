@@ -489,9 +489,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
       .waitFor();
     await page.locator(".track-end").first().waitFor();
     await press("Locks");
-    await page
-      .locator('[data-lock="report"] [data-holder]', { hasText: `on ${hostname().slice(0, 64)}, for ` })
-      .waitFor();
+    await page.locator('[data-lock="report"] [data-holder]', { hasText: `${hostname().slice(0, 64)} for ` }).waitFor();
 
     await putSurely(demo, "before", 1);
     await press("Keys");

@@ -18,11 +18,11 @@ import { charts } from "../state/model.ts";
 import { go, route } from "../state/route.ts";
 import {
   chart,
-  clientMachines,
   group,
   groups,
   hasTokens,
   isDurable,
+  isOfClients,
   lastMove,
   lastRuns,
   purposeOf,
@@ -167,7 +167,7 @@ function Subject({
       </div>
     );
   const { view: page } = route.value;
-  const machines = page === "locks" ? clientMachines : charts.value.map((each) => each.name);
+  const machines = charts.value.map((each) => each.name);
   return (
     <div class="subject grow">
       {page === "cluster" ? (
@@ -177,7 +177,7 @@ function Subject({
       ) : (
         <Choice label="Machine" names={machines} chosen={name} choose={(machine) => go({ machine })} />
       )}
-      {groups.value.some(Boolean) && (
+      {groups.value.some(Boolean) && !isOfClients.value && (
         <Choice label="Ensemble" names={groups.value} chosen={group.value} choose={(next) => go({ group: next })} />
       )}
       {page === "chart" && <Trail />}

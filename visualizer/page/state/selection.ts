@@ -42,7 +42,7 @@ export const chosenActor = computed(() => {
 });
 
 /** These charts run in clients, so the page has only the leader's view of them. */
-export const clientMachines = ["lock", "candidate", "session"];
+const clientMachines = ["lock", "candidate", "session"];
 
 /** The machines between which the first screen switches. */
 export const mainMachines = ["peer", "exchange", "manager"];
@@ -55,9 +55,7 @@ export const chart = computed<MachineChart | null>(() => {
   if (isDurable.value) return durableChart.value;
   const { view, machine } = route.value;
   const first = transcribedMachine.value ?? mainMachines.find((name) => name === machine) ?? "peer";
-  const wanted =
-    view === "cluster" ? first : view === "locks" && !clientMachines.includes(machine ?? "") ? "lock" : machine;
-  return named(wanted) ?? charts.value[0] ?? null;
+  return named(view === "cluster" ? first : machine) ?? charts.value[0] ?? null;
 });
 
 export const isOfClients = computed(() => hasTokens.value && clientMachines.includes(chart.value?.name ?? ""));

@@ -3,9 +3,12 @@ import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { Json } from "#protocol/trace";
 import { shorten } from "../../chart/text.ts";
+import type { KeyFacts } from "../../cluster/key-form.ts";
 import { command } from "../state/connection.ts";
-import { hello, isLive } from "../state/model.ts";
+import { calm, hello, isLive } from "../state/model.ts";
+import { reads } from "../state/reads.ts";
 import { textParam } from "../state/route.ts";
+import { durationText } from "../widgets/text.ts";
 import { Checkbox, TableHead } from "../widgets/widgets.tsx";
 
 interface ShownValue {
@@ -19,12 +22,25 @@ export function valueText({ value = null, text = JSON.stringify(value), hidden }
   return hidden === undefined ? text : `(${hidden}, hidden without --show-values)`;
 }
 
+/** Says when an entry expires. @param readAt the time at which `expiresInMs` was received. */
+export function Lifetime({
+  expiresInMs,
+  isOfSession,
+  readAt,
+}: Omit<KeyFacts, "key" | "version"> & { readonly readAt: number }) {
+  if (expiresInMs === undefined) return <>{isOfSession ? "with its session" : "never"}</>;
+  reads(calm.value);
+  return <>{`in ${durationText(readAt + expiresInMs - Date.now())}${isOfSession ? ", or with its session" : ""}`}</>;
+}
+
 /** The reply to `kv.list`, as cli/inspect/inspector-commands.ts sends it. */
 type KeyListing = {
-  readonly entries: readonly (ShownValue & { readonly key: string; readonly version: string })[];
+  readonly entries: readonly (ShownValue & KeyFacts)[];
   readonly isCut: boolean;
   readonly omitsActors: boolean;
   readonly seen: string;
+  /** The page adds the time at which it has received the reply. */
+  readonly readAt: number;
 };
 
 /** The delay before each request, so that typing and frequent writes cause few lists. */
@@ -43,14 +59,14 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
       const { ok, result, message } = await command("kv.list", { ensemble, prefix: prefix.value, ...known });
       if (!isWanted) return;
       problem.value = message;
-      listing.value = result as KeyListing | null;
+      listing.value = ok ? { ...(result as unknown as KeyListing), readAt: Date.now() } : null;
       const next = listing.value === null ? {} : { seen: listing.value.seen };
       if (isWatching.value || !ok) setTimeout(() => void ask(next), ok ? pauseMs : retryMs);
     };
     setTimeout(() => void ask({}), pauseMs);
     return () => void (isWanted = false);
   }, [ensemble, prefix.value, isWatching.value, isLive.value]);
-  const { entries: all = [], isCut = false, omitsActors = false } = listing.value ?? {};
+  const { entries: all = [], isCut = false, omitsActors = false, readAt = 0 } = listing.value ?? {};
   // The listing can be that of an earlier prefix.
   const entries = all.filter(({ key }) => key.startsWith(prefix.value));
   return (
@@ -90,7 +106,7 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
           There is no such key. Write one: <code>{`quorate kv put ${ensemble} ${prefix.value}hello 1`}</code>
         </p>
       )}
-      {entries.length > 0 && <KeyTable entries={entries} choose={choose} />}
+      {entries.length > 0 && <KeyTable entries={entries} readAt={readAt} choose={choose} />}
       {omitsActors && (
         <p class="empty">
           The internal keys of durable actors are left out.{" "}
@@ -104,10 +120,14 @@ export function KeyList({ ensemble, choose }: { readonly ensemble: string; reado
   );
 }
 
-function KeyTable({ entries, choose }: Pick<KeyListing, "entries"> & { readonly choose: (key: string) => void }) {
+function KeyTable({
+  entries,
+  readAt,
+  choose,
+}: Pick<KeyListing, "entries" | "readAt"> & { readonly choose: (key: string) => void }) {
   return (
     <table class="key-list">
-      <TableHead columns={["key", "value", "version"]} />
+      <TableHead columns={["key", "value", "version", "expires"]} />
       <tbody data-list>
         {entries.map(({ key, version, ...shown }) => (
           <tr key={key} data-key={key}>
@@ -120,6 +140,9 @@ function KeyTable({ entries, choose }: Pick<KeyListing, "entries"> & { readonly 
               {shorten(valueText(shown), 200)}
             </td>
             <td>{version}</td>
+            <td data-expires>
+              <Lifetime {...shown} readAt={readAt} />
+            </td>
           </tr>
         ))}
       </tbody>

@@ -1,61 +1,86 @@
 /** Shows the keys of an ensemble, through the inspector's own client. Keys and values are rendered only as text. */
 import { computed, signal } from "@preact/signals";
-import type { Json } from "#protocol/trace";
-import { emptyForm, type KeyName, withChosenKey, withTypedKey, withVersion } from "../../cluster/key-form.ts";
-import { command, type CommandOutcome } from "../state/connection.ts";
-import { hello } from "../state/model.ts";
-import { store, stores } from "../state/selection.ts";
-import { KeyList, valueText } from "./key-list.tsx";
-import { go, textParam } from "../state/route.ts";
-import { Choice, TableHead } from "../widgets/widgets.tsx";
+import { useEffect } from "preact/hooks";
+import {
+  emptyForm,
+  isFor,
+  type KeyName,
+  type ReadEntry,
+  withChosenKey,
+  withRead,
+  withTypedKey,
+  withVersion,
+} from "../../cluster/key-form.ts";
+import { command } from "../state/connection.ts";
+import { hello, phase } from "../state/model.ts";
+import { textParam } from "../state/route.ts";
+import { store } from "../state/selection.ts";
+import { KeyList, Lifetime, valueText } from "./key-list.tsx";
+import { StoreHeading } from "./store-heading.tsx";
 
-const operations = ["get", "put", "create", "update", "delete"] as const;
-type KeyOperation = (typeof operations)[number];
-
-interface OperationLine extends KeyName {
-  readonly id: number;
-  readonly what: string;
-  /** The outcome, or null while the command is running. */
-  readonly outcome: CommandOutcome | null;
-  readonly tookMs: number;
-}
+const operations = {
+  get: "Read the key",
+  update: "Write, unless somebody has changed the key since it was read",
+  put: "Write, whatever the key holds",
+  create: "Write, unless the key exists",
+  touch: "Set only the lifetime",
+  delete: "Delete the key",
+};
+type KeyOperation = keyof typeof operations;
 
 const key = textParam("key");
 const edited = signal(emptyForm);
 const form = computed(() => withChosenKey(edited.value, { ensemble: store.value, key: key.value }));
-const lines = signal<readonly OperationLine[]>([]);
-let lastId = 0;
+/** The last read. Its entry is null if the key was absent. */
+const stored = signal<(KeyName & { readonly entry: ReadEntry | null; readonly readAt: number }) | null>(null);
+/** The newest call. Its code is `waiting`, `ok`, or that of an error. */
+const last = signal({ code: "", text: "" });
 
-const maxLines = 50;
+const writesValue = (operation: KeyOperation): boolean => ["put", "create", "update"].includes(operation);
 
-function field(result: Json, name: string): Json | undefined {
-  if (typeof result !== "object" || result === null || Array.isArray(result)) return undefined;
-  return (result as { readonly [key: string]: Json })[name];
+async function read({ ensemble, key: name }: KeyName) {
+  const outcome = await command("kv.get", { ensemble, key: name });
+  const entry = outcome.result as ReadEntry | null;
+  if (outcome.ok && isFor(form.peek(), { ensemble, key: name }))
+    stored.value = { ensemble, key: name, entry, readAt: Date.now() };
+  return outcome;
 }
 
-const writesValue = (operation: KeyOperation): boolean => operation !== "get" && operation !== "delete";
-
 async function run(operation: KeyOperation): Promise<void> {
-  lastId += 1;
-  const id = lastId;
-  const { ensemble, key: name, value, version } = form.peek();
-  const args: Record<string, Json> = { ensemble, key: name };
-  if (writesValue(operation)) args["typed"] = value;
-  if (operation === "update") args["version"] = version;
-  edited.value = { ...form.peek(), isSent: writesValue(operation) || form.peek().isSent };
-  const line: OperationLine = { id, what: operation, key: name, ensemble, outcome: null, tookMs: 0 };
-  lines.value = [line, ...lines.peek()].slice(0, maxLines);
-  const began = performance.now();
-  const outcome = await command(`kv.${operation}`, args);
-  const done = { ...line, outcome, tookMs: Math.round(performance.now() - began) };
-  lines.value = lines.peek().map((each) => (each.id === id ? done : each));
-  const found = field(outcome.result, "version");
-  if (outcome.ok && typeof found === "string") edited.value = withVersion(form.peek(), line, found);
+  const asked = form.peek();
+  const { ensemble, key: name, value: typed, isTagged, version, lifetime } = asked;
+  const call = `${operation} ${name} in ${ensemble}`;
+  const waiting = (last.value = { code: "waiting", text: `${call} …` });
+  edited.value = { ...asked, isSent: asked.isSent || writesValue(operation) };
+  const { ok, result, code, message } = await (operation === "get"
+    ? read(asked)
+    : command(`kv.${operation}`, {
+        ensemble,
+        key: name,
+        ...(writesValue(operation) && { typed, isTagged }),
+        ...(operation !== "delete" && { lifetime: lifetime.trim() }),
+        ...(operation === "update" && { version }),
+      }));
+  const entry = result as ReadEntry | null;
+  // The store does not tell whether a deleted key has existed.
+  const done = operation === "delete" ? "absent now" : entry === null ? "absent" : "ok";
+  if (last.peek() === waiting)
+    last.value = { code: ok ? "ok" : code, text: `${call}: ${ok ? done : `${code}: ${message}`}` };
+  if (ok)
+    edited.value =
+      operation === "get"
+        ? withRead(form.peek(), asked, entry)
+        : withVersion(form.peek(), asked, operation === "touch" ? version : (entry?.version ?? ""));
+  if (operation !== "get") await read(asked);
 }
 
 export function KeysPane() {
   const { commands } = hello.value;
   const owner = store.value;
+  // A key that a link or the list has chosen is read at once. One that is being typed is not.
+  useEffect(() => {
+    if (phase.value === "open" && key.value !== "" && owner !== "" && edited.peek() !== form.peek()) void run("get");
+  }, [owner, key.value, phase.value]);
   if (!commands.includes("kv.get"))
     return (
       <section class="pane keys" aria-label="Keys">
@@ -71,10 +96,7 @@ export function KeysPane() {
   return (
     <>
       <section class="pane keys" aria-label="Keys">
-        <div class="buttons">
-          <h2>Keys of</h2>
-          <Choice label="Ensemble" names={stores.value} chosen={owner} choose={(name) => go({ group: name })} />
-        </div>
+        <StoreHeading>Keys of</StoreHeading>
         <KeyList
           key={owner}
           ensemble={owner}
@@ -84,123 +106,104 @@ export function KeysPane() {
           }}
         />
       </section>
-      <section class="pane keys" aria-label="One key">
+      <section class="pane key-form" aria-label="One key">
         <h2>Read or write a key of {owner}</h2>
-        <Form owner={owner} commands={commands} />
+        <Form commands={commands} />
         {!commands.includes("kv.put") && (
           <p class="empty">Reading only: the inspector was started without --controls.</p>
         )}
-        <table class="results" hidden={lines.value.length === 0}>
-          <caption>Results, newest first</caption>
-          <TableHead columns={["call", "key", "result", "version", "ms"]} />
-          <tbody>
-            {lines.value.map((line) => (
-              <Result key={line.id} line={line} />
-            ))}
-          </tbody>
-        </table>
       </section>
     </>
   );
 }
 
-function Form({ owner, commands }: { readonly owner: string; readonly commands: readonly string[] }) {
-  const { value, version } = form.value;
+function Form({ commands }: { readonly commands: readonly string[] }) {
+  const { ensemble, value, isTagged, version, lifetime } = form.value;
+  const { code, text } = last.value;
+  const isPossible = (operation: KeyOperation): boolean =>
+    commands.includes(`kv.${operation}`) &&
+    key.value !== "" &&
+    ensemble !== "" &&
+    (value !== "" || !writesValue(operation)) &&
+    (version !== "" || operation !== "update") &&
+    (lifetime !== "" || operation !== "touch");
+  const write = version === "" ? "put" : "update";
+  const onEnter = (operation: KeyOperation) => (event: KeyboardEvent) => {
+    if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
+    event.preventDefault();
+    if (isPossible(operation)) void run(operation);
+  };
   return (
-    <form
-      class="form"
-      onSubmit={(event) => {
-        event.preventDefault();
-        void run("get");
-      }}
-    >
+    <>
       <label>
         key
         <input
           name="key"
           value={key.value}
-          required
           maxLength={1024}
           onInput={({ currentTarget }) => {
             edited.value = withTypedKey(form.value, currentTarget.value);
             key.value = currentTarget.value;
           }}
+          onKeyDown={onEnter("get")}
         />
       </label>
-      <label>
-        value (JSON or text)
-        <input
+      <Stored />
+      <label class="grow">
+        {`value (${isTagged ? "tagged JSON, as in an export" : "JSON or text"}): Enter writes, Shift+Enter adds a line`}
+        <textarea
           name="value"
           placeholder='"" for an empty text'
+          spellcheck={false}
           value={value}
           onInput={(event) => (edited.value = { ...form.value, value: event.currentTarget.value, isSent: false })}
+          onKeyDown={onEnter(write)}
         />
       </label>
       <label>
-        version (for update)
+        new lifetime, such as 60s, 30d or forever
         <input
-          name="version"
-          value={version}
-          onInput={(event) => (edited.value = { ...form.value, version: event.currentTarget.value })}
+          name="lifetime"
+          placeholder="unchanged"
+          value={lifetime}
+          onInput={(event) => (edited.value = { ...form.value, lifetime: event.currentTarget.value })}
+          onKeyDown={onEnter(value === "" ? "touch" : write)}
         />
       </label>
       <div class="buttons">
-        {operations
+        {(Object.keys(operations) as KeyOperation[])
           .filter((operation) => commands.includes(`kv.${operation}`))
           .map((operation) => (
             <button
-              key={operation}
-              type={operation === "get" ? "submit" : "button"}
+              type="button"
+              class={operation === write ? "call" : undefined}
               data-operation={operation}
-              disabled={key.value === "" || owner === "" || (writesValue(operation) && value === "")}
-              onClick={() => operation !== "get" && void run(operation)}
+              title={operations[operation]}
+              disabled={!isPossible(operation)}
+              onClick={() => void run(operation)}
             >
-              {operation === "get" ? operation : `${operation} in ${owner}`}
+              {operation}
             </button>
           ))}
       </div>
-    </form>
+      <p role="status" class={["ok", "waiting"].includes(code) ? "hint" : "problem"} data-result={code}>
+        {text}
+      </p>
+    </>
   );
 }
 
-function Result({ line }: { readonly line: OperationLine }) {
-  const { outcome } = line;
-  const version = outcome === null ? undefined : field(outcome.result, "version");
-  const useVersion = (): void => {
-    edited.value = { ...withChosenKey(form.value, line), version: version as string };
-    go({ group: line.ensemble });
-    key.value = line.key;
-  };
+function Stored() {
+  const { entry, readAt = 0 } = stored.value !== null && isFor(stored.value, form.value) ? stored.value : {};
   return (
-    <tr
-      class={outcome?.ok === false ? "problem" : undefined}
-      data-result={outcome === null ? "waiting" : outcome.ok ? "ok" : outcome.code}
-    >
-      <td>
-        {line.what} <span class="hint">in {line.ensemble}</span>
-      </td>
-      <td>{line.key}</td>
-      <td>
-        {outcome === null
-          ? "asked"
-          : outcome.ok
-            ? resultText(line.what, outcome.result)
-            : `${outcome.code}: ${outcome.message}`}
-      </td>
-      <td>
-        {typeof version === "string" && (
-          <button type="button" title="Use this key and version for an update" onClick={useVersion}>
-            {version}
-          </button>
-        )}
-      </td>
-      <td>{outcome === null ? "" : line.tookMs}</td>
-    </tr>
+    <p data-stored>
+      {entry === null && "The key is absent."}
+      {entry && (
+        <>
+          {`version ${entry.version}, expires `}
+          <Lifetime {...entry} readAt={readAt} /> {entry.text === undefined && valueText(entry)}
+        </>
+      )}
+    </p>
   );
-}
-
-function resultText(operation: string, result: Json): string {
-  if (result === null) return "absent";
-  // The store does not tell whether a deleted key has existed.
-  return operation === "delete" ? "absent now" : valueText(result as object);
 }

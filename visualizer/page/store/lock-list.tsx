@@ -1,103 +1,154 @@
 /** Locks, elections and semaphores as the leader knows them: who holds each, and who waits for it. */
-import { calm, hello, isLive, shownTime } from "../state/model.ts";
+import { useSignal } from "@preact/signals";
+import { type ListedClaim, type ListedLock, type LockPage, locksCommand, tracedLock } from "../../cluster/lock-view.ts";
+import { lastKnown } from "../../history/known.ts";
+import { calm, hello, isLive, knowledge, shownTime } from "../state/model.ts";
 import { reads } from "../state/reads.ts";
-import { go } from "../state/route.ts";
-import { chosenLock, chosenEnsemble, locks } from "../state/selection.ts";
+import { go, route } from "../state/route.ts";
+import { chosenLock, ensembles, locks, store } from "../state/selection.ts";
 import { storeNameOf } from "../state/shards.ts";
+import { steady } from "../widgets/memo.ts";
+import { Doubt, useReply } from "../widgets/reply.tsx";
 import { durationText } from "../widgets/text.ts";
-import { Badge } from "../widgets/widgets.tsx";
+import { TableHead } from "../widgets/widgets.tsx";
+import { StoreHeading } from "./store-heading.tsx";
+
+/** The other stores in which a lock is held. */
+const elsewhere = steady(() => {
+  const inUse = ensembles.value.filter((name) => {
+    const known = knowledge.value.locks([name]);
+    return "held" in known && known.held > 0;
+  });
+  return [...new Set(inUse.map(storeNameOf))].filter((name) => name !== store.value);
+});
 
 export function LockList() {
-  if ("unknown" in locks.value)
-    return (
-      <section class="pane locks" aria-label="Locks">
-        <h2>Locks</h2>
-        <p class="empty" data-locks-unknown>
-          {`${locks.value.unknown} Locks may still be held.`}
-        </p>
-      </section>
-    );
-  const { sessions, held, locks: list } = locks.value;
   return (
     <section class="pane locks" aria-label="Locks">
-      <h2>
-        Locks <span class="count">{`sessions: ${sessions}`}</span>
-      </h2>
-      {list.length === 0 && (
-        <p class="empty">
-          The leader knows of no lock in use. Try{" "}
-          <code>{`quorate lock job --ensemble ${storeNameOf(chosenEnsemble.value)} -- sleep 60`}</code> in two
-          terminals.
+      <StoreHeading>Locks of</StoreHeading>
+      {elsewhere.value.length > 0 && (
+        <p class="buttons" data-elsewhere>
+          Locks are held in
+          {elsewhere.value.map((group) => (
+            <button type="button" class="link" onClick={() => go({ group, node: null })}>
+              {group}
+            </button>
+          ))}
         </p>
       )}
-      {list.map((lock) => {
-        const { kind, name } = lock;
-        const [has, waits] = kind === "election" ? ["leader", "candidates"] : ["held by", "queue"];
-        return (
-          <div key={`${kind} ${name}`} class="lock" data-lock={name}>
-            <button
-              type="button"
-              class="item"
-              aria-pressed={lock === chosenLock.value}
-              onClick={() => go({ node: `${kind} ${name}`, machine: kind === "election" ? "candidate" : "lock" })}
-            >
-              <strong class="cut" title={name}>
-                {name}
-              </strong>{" "}
-              <span class="hint">{kind}</span>
-            </button>
-            <dl>
-              <Sessions label={has} names={lock.holders} count={lock.holding} />
-              {lock.details?.map((holder, at) => (
-                <HolderDetail key={at} session={lock.holders[at] ?? ""} {...holder} />
-              ))}
-              <Sessions label={waits} names={lock.queue} count={lock.waiting} />
-            </dl>
-          </div>
-        );
-      })}
-      {held > list.length && <p class="empty">{`${held - list.length} more are not listed.`}</p>}
-      {list.length > 0 && <p class="empty">Each badge is the session of a client. The first in a queue is next.</p>}
+      <Locks key={store.value} ensemble={store.value} />
     </section>
   );
 }
 
-function HolderDetail({
-  session,
-  host,
-  grantedAtMs,
-}: Readonly<{ session: string; host: string; grantedAtMs: number | null }>) {
-  reads(calm.value);
-  const age =
-    grantedAtMs === null
-      ? ""
-      : `, for ${durationText((isLive.value && hello.value.mode === "live" ? Date.now() : shownTime.value) - grantedAtMs)}`;
+function Locks({ ensemble }: { readonly ensemble: string }) {
+  const term = useSignal("");
+  /** The key after which each further page begins, up to the shown one. */
+  const pages = useSignal<readonly string[]>([]);
+  const traced = locks.value;
+  const mayAsk = "locks" in traced && isLive.value && hello.value.commands.includes(locksCommand);
+  const question = { ensemble, term: term.value, after: pages.value.at(-1) ?? "" };
+  const reply = useReply<LockPage>(locksCommand, mayAsk ? question : null, { maxPauseMs: 10_000 });
+  if ("unknown" in traced)
+    return (
+      <p class="empty" data-locks-unknown>
+        {`${traced.unknown} Locks may still be held.`}
+      </p>
+    );
+  const { locks: list, next } = (mayAsk ? lastKnown(reply) : { locks: traced.locks.map(tracedLock), next: "" }) ?? {};
+  const isWhole = term.value === "" && pages.value.length === 0;
   return (
     <>
-      <dt>{session}</dt>
-      <dd data-holder={session}>{`on ${host || "an unknown host"}${age}`}</dd>
+      {mayAsk && (
+        <div class="buttons">
+          <input
+            type="search"
+            class="grow"
+            aria-label="Find a lock"
+            placeholder="Find a lock"
+            value={term.value}
+            onInput={(event) => ([term.value, pages.value] = [event.currentTarget.value, []])}
+          />
+          {pages.value.length > 0 && (
+            <button type="button" onClick={() => (pages.value = pages.value.slice(0, -1))}>
+              Previous page
+            </button>
+          )}
+          {next && (
+            <button type="button" onClick={() => (pages.value = [...pages.value, next])}>
+              Next page
+            </button>
+          )}
+        </div>
+      )}
+      {mayAsk && <Doubt about={reply} />}
+      {list?.length === 0 && !isWhole && <p class="empty">No lock matches.</p>}
+      {list?.length === 0 && isWhole && (
+        <p class="empty">
+          {`No lock is in use in ${ensemble}. Try `}
+          <code>{`quorate lock job --ensemble ${ensemble} -- sleep 60`}</code> in two terminals.
+        </p>
+      )}
+      {list !== undefined && list.length > 0 && (
+        <table>
+          <TableHead columns={["name", "held by", "waiting, in order"]} />
+          <tbody data-list>
+            {list.map((lock) => (
+              <Row key={`${lock.kind} ${lock.name}`} {...lock} traced={traced.locks} />
+            ))}
+          </tbody>
+        </table>
+      )}
+      {next && <p class="empty">More locks are on the next page.</p>}
+      {!mayAsk && traced.held > traced.locks.length && (
+        <p class="empty">{`${traced.held - traced.locks.length} more were not recorded. The live page has all.`}</p>
+      )}
     </>
   );
 }
 
-function Sessions({
-  label,
-  names,
-  count,
-}: {
-  readonly label: string;
-  readonly names: readonly string[];
-  readonly count: number;
-}) {
+/** Only a lock that its leader traces can be shown on a chart. */
+function Row(props: ListedLock & { readonly traced: readonly Pick<ListedLock, "kind" | "name">[] }) {
+  const { kind, name, holders, holding, waiters, waiting, traced } = props;
+  const own = traced.find((one) => one.name === name && kind.endsWith(one.kind));
+  const machine = kind === "election" ? "candidate" : "lock";
   return (
-    <>
-      <dt>{label}</dt>
-      <dd class="buttons" data-sessions={`${label} ${count}`}>
-        {names.map((name, place) => (
-          <Badge key={place} name={name} like={name.slice(0, 3)} />
-        ))}
-        {count === 0 ? "nobody" : count > names.length && `and ${count - names.length} more`}
-      </dd>
-    </>
+    <tr data-lock={name}>
+      <th scope="row">
+        <strong>{name}</strong> <span class="hint">{kind}</span>{" "}
+        {own && (
+          <button
+            type="button"
+            class="link hint"
+            aria-pressed={route.value.view === "chart" && own === chosenLock.value}
+            onClick={() => go({ view: "chart", node: `${own.kind} ${name}`, machine })}
+          >
+            on its chart
+          </button>
+        )}
+      </th>
+      <Claims claims={holders} count={holding} />
+      <Claims claims={waiters} count={waiting} />
+    </tr>
+  );
+}
+
+function Claims({ claims, count }: Readonly<{ claims: readonly ListedClaim[]; count: number }>) {
+  reads(calm.value);
+  const now = isLive.value && hello.value.mode === "live" ? Date.now() : shownTime.peek();
+  return (
+    <td data-claims={count}>
+      {claims.map(({ who, session, share, grantedAtMs }) => (
+        <p data-holder={session}>
+          {who || "a client"}{" "}
+          <span class="hint">
+            {[share, grantedAtMs && `for ${durationText(now - grantedAtMs)}`, `session ${session}`]
+              .filter(Boolean)
+              .join(", ")}
+          </span>
+        </p>
+      ))}
+      {count === 0 ? "nobody" : count > claims.length && `and ${count - claims.length} more`}
+    </td>
   );
 }
