@@ -31,16 +31,20 @@ setInterval(() => {
 
 /**
  * @param onStall gets the reason, in the middle of the user's code. It must end the process.
+ * @param onDelay hears each second, from the third on, where the user's code is that has not returned yet.
  * @returns a function that ends the watch
  */
 export function watchForStalls(
   onStall: (reason: string) => void,
   patience: Patience = { step: 15, other: 60 },
+  onDelay?: (reason: string) => void,
 ): () => void {
   Reflect.set(globalThis, callbackName, (count: number, seconds: number): void => {
     if (count !== Atomics.load(heartbeats, 0)) return;
     const places = framesIn(new Error().stack ?? "").flatMap(({ place }) => place ?? []);
     const at = places.length === 0 ? "" : ` (at ${[...new Set(places)].slice(0, 3).join(", called at ")})`;
+    if (places.length > 0) onDelay?.(`its code has not returned after ${seconds} s${at}`);
+    if (seconds < patience.step) return;
     if (isInStep())
       onStall(
         `a guard, an assignment or an invariant has not returned after ${patience.step} s${at}. If it loops on a ` +
@@ -51,7 +55,8 @@ export function watchForStalls(
       onStall(`its code has not returned after ${patience.other} s${at}`);
   });
   const timer = setInterval(beat, 500).unref();
-  const worker = new Worker(thread, { eval: true, execArgv: [], workerData: { heartbeats, first: patience.step } });
+  const first = onDelay === undefined ? patience.step : 3;
+  const worker = new Worker(thread, { eval: true, execArgv: [], workerData: { heartbeats, first } });
   worker.unref();
   // Node.js can be built or started without its inspector. The command then runs unwatched.
   worker.on("error", () => undefined);

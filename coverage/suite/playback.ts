@@ -16,6 +16,8 @@ export interface PlayedStep {
   readonly called: string;
   /** The event descriptor of the transition taken, or an empty string if none was taken. */
   readonly event: string;
+  /** The type of a sent event that active states declare, and that has taken no transition. */
+  readonly refused?: string;
   /** The active leaf states after the step. */
   readonly states: readonly string[];
   /** The ids of the transitions taken. */
@@ -45,7 +47,10 @@ export function playedTests(plan: SearchedPlan): PlayedTest[] {
       const last = played.at(-1) as PlayedStep;
       const isIgnored = step.kind === "send" && step.ignored;
       if (isIgnored && wasIgnored) played[played.length - 1] = { ...last, called: `${last.called}, ${called}` };
-      else played.push({ called, event: eventOf(step), taken: step.taken, ...seen(step.expect) });
+      else {
+        const refusal = step.kind === "send" && !isIgnored && step.taken.length === 0 && { refused: step.event.type };
+        played.push({ called, event: eventOf(step), taken: step.taken, ...refusal, ...seen(step.expect) });
+      }
       wasIgnored = isIgnored;
     }
     return { title, steps: played };

@@ -7,7 +7,8 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, write
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { MachineProcess } from "#visualizer/workbench/machine-process";
 import { describeLong } from "#test/support/long";
 import { startTestNats } from "#test/support/nats-server";
 
@@ -58,7 +59,7 @@ describe("the built package passes the smoke test", () => {
     expect(await run(project, process.execPath, "--eval", program)).toBe("passed");
   });
 
-  it("and a node and a client talk over NATS with the binary types of another realm", async ({ onTestFinished }) => {
+  it("and a node and a client talk over NATS with the binary types of another realm", async () => {
     const nats = await startTestNats();
     onTestFinished(() => nats.stop());
     const program = `${useForeignBytes}
@@ -115,6 +116,23 @@ describeLong(() => {
     it("under Jest with jsdom", async () => {
       const output = await run(project, process.execPath, "node_modules/jest/bin/jest.js", "in-jest");
       expect(output).toMatch(/Tests: +2 passed, 2 total/);
+    });
+
+    it("and a path that the workbench has saved passes under Jest", async () => {
+      writeFileSync(
+        join(project, "door.js"),
+        `const { createMachine } = require("xstate");
+        exports.door = createMachine({ id: "door", initial: "shut", states: { shut: { on: { push: "open" } }, open: {} } });`,
+      );
+      const target = join(project, "door.js");
+      const workbench = new MachineProcess(target);
+      onTestFinished(() => workbench.end());
+      await workbench.call({ type: "load", machine: "", options: { target, runner: "jest", conditions: [] } });
+      await workbench.call({ type: "start", saved: null });
+      await workbench.call({ type: "input", label: "push", json: "" });
+      expect(await workbench.call({ type: "save" })).toMatchObject({ written: expect.stringContaining("door.path-1") });
+      const output = await run(project, process.execPath, "node_modules/jest/bin/jest.js", "door.path-1");
+      expect(output).toMatch(/Tests: +(\d+) passed, \1 total/);
     });
 
     it.each([22, 24])("on Node.js %i", async (major) => {

@@ -43,7 +43,8 @@ it("gives each finding its line, writes nothing, and plays a sequence in the ins
   });
   expect((await process.call({ type: "start", saved: null })).simulation?.view).toMatchObject({
     context: { list: null },
-    violations: [expect.stringMatching(/size crashes.*next step/)],
+    violations: [expect.stringMatching(/size crashes/)],
+    blocked: [{ label: "size", problem: expect.stringMatching(/^throws: /) }],
   });
   expect(await check("src/old")).toEqual(ends(1, "1 not checked"));
   expect(await check("none/*.ts")).toEqual(ends(2, "matches none"));

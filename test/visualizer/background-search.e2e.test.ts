@@ -91,8 +91,8 @@ it("lets a search take any time, and keeps the user's path when it finds a fault
   await ask({ type: "input", label: "add", json: "" });
   await vi.advanceTimersByTimeAsync(3_600_000);
   const searched = await release();
-  expect([pathOf(searched), searched.notice]).toEqual([["cart", "cart"], expect.stringContaining("found a fault")]);
-  expect((await ask({ type: "restart", json: "" })).violations).toEqual([expect.stringContaining("nothing is paid")]);
+  expect([pathOf(searched), searched.canPlayFault]).toEqual([["cart", "cart"], true]);
+  expect((await ask({ type: "fault" })).violations).toEqual([expect.stringMatching(/^Step .*nothing is paid/)]);
 });
 
 it("runs a file only once if its side effects are allowed", async () => {
@@ -117,8 +117,8 @@ it("keeps the steps on children without an id, which the search's process number
   const jobs = ({ inputs }: WorkbenchView): string[] =>
     inputs
       .filter(({ kind }) => kind === "resolve")
-      .map(({ label }) => label)
-      .sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+      .sort((a, b) => a.name.localeCompare(b.name))
+      .map(({ label }) => label);
   const first = await ask({ type: "input", label: jobs(started)[1], json: '{ "n": 10 }' });
   expect(first.context["sum"]).toBe(20);
   expect((await ask({ type: "input", label: jobs(first)[0], json: "" })).hasWaitingStep).toBe(true);

@@ -223,6 +223,8 @@ export interface PlannedStep {
   /** What the test does, in words: `push:strong`, `500 ms`. */
   readonly called: string;
   readonly event: string;
+  /** The type of a sent event that guards have refused. Recordings up to 0.10.0 lack it. */
+  readonly refused?: string;
   /** Innermost active states afterwards. */
   readonly states: readonly string[];
   /** Ids of transitions. */

@@ -7,6 +7,8 @@ export class MachineProcess {
   readonly #child: ChildProcess;
   readonly #pending: ((reply: MachineReply) => void)[] = [];
   #failure: MachineReply | undefined;
+  /** Hears where the file's code is, while it takes long to load. */
+  onDelay: (reason: string) => void = () => undefined;
 
   constructor(target: string) {
     this.#child = fork(distPath("visualizer/workbench/machine-main.js"), [target], {
@@ -15,7 +17,8 @@ export class MachineProcess {
     });
     this.#child.on("message", (reply: Partial<MachineReply> | null) => {
       if (reply?.isQuorateReply !== true) return;
-      if (reply.stall === undefined) this.#pending.shift()?.(reply as MachineReply);
+      if (reply.delay !== undefined) this.onDelay(reply.delay);
+      else if (reply.stall === undefined) this.#pending.shift()?.(reply as MachineReply);
       else this.end(reply.stall);
     });
     this.#child.on("error", ({ message }) => this.end(`its process failed: ${message}`));

@@ -25,7 +25,7 @@ export interface Provisional {
 /** `load` comes first, then perhaps `search`, then `start`. The process answers each message with one `MachineReply`. */
 export type MachineCall =
   | { readonly type: "load"; readonly options: WorkbenchOptions; readonly machine: string }
-  | { readonly type: "search"; readonly hasPath: boolean }
+  | { readonly type: "search"; readonly saved: SavedSimulation | null }
   /** Without `provisional`, it searches first, unless `search` has done so. */
   | { readonly type: "start"; readonly saved: SavedSimulation | null; readonly provisional?: Provisional | undefined }
   | Exclude<WorkbenchRequest, { type: "machine" }>;
@@ -50,6 +50,8 @@ export interface MachineReply {
   readonly mustWait?: true;
   /** The user's code does not return, so the process must be ended. This answers no particular call. */
   readonly stall?: string;
+  /** The file takes long to load, and may be in an endless loop. This answers no particular call. */
+  readonly delay?: string;
   /** After `save`: the file that was written. */
   readonly written?: string;
 }

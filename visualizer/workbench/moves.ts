@@ -8,7 +8,6 @@ import { isDeepStrictEqual, types } from "node:util";
 import { attempt } from "#coverage/engine/recording-proxy";
 import {
   type AnyEvent,
-  isAnonymousId,
   liveChildren,
   messageOf,
   nextDueMs,
@@ -17,10 +16,11 @@ import {
   Stepper,
   type World,
 } from "#coverage/engine/world";
-import { baseOf, specOf, type StepSpec } from "#coverage/engine/step";
+import { baseOf, specOf, type StepSpec, waits } from "#coverage/engine/step";
 import { type ChartDefinition, chartWithParams } from "../chart/definition.ts";
 import { candidatesByLeaf, isGuarded } from "../application/step-outcome.ts";
-import { anonymousIn, renumbered } from "./anonymous-children.ts";
+import { type Cast, counterparts } from "./counterparts.ts";
+import { inOrder, type NamedCast, Subjects } from "./subjects.ts";
 
 /** A move is a step with the user's choices. It is plain data, so that it can be repeated after the file has changed. */
 export interface Move extends StepSpec {
@@ -31,17 +31,21 @@ export interface Move extends StepSpec {
    * outcome is `done` or `error`.
    */
   readonly json?: string;
-  /** The anonymous children that ran before the move, if it concerns one of them. */
-  readonly anonymous?: readonly string[];
+}
+
+/** A move with all that is needed to repeat it in another version of the file. */
+export interface SavedMove extends Move {
+  /** The move's actor or timer, as an index into those that were present. */
+  readonly subject?: (Cast & { readonly at: number; readonly shown: string }) | undefined;
   /** What the model's input has sent, because the next version of the model may propose something else, or nothing. */
-  readonly sent?: Move;
+  readonly sent?: Move | undefined;
+  /** The move's text in the path, for as long as it is not possible. */
+  readonly label?: string;
 }
 
 export interface AppliedMove {
   readonly move: Move;
   readonly step: Step;
-  /** The move as the user made it, if an edit of the file has required another form. */
-  readonly original?: Move;
 }
 
 /** A move that the current state offers. `input` is undefined if the move is custom. */
@@ -65,22 +69,6 @@ export function outcomeOf({ case: end, json = "" }: Move): Outcome {
   return { error: value === undefined || typeof value === "string" ? new Error(value ?? "failed") : value };
 }
 
-function anonymousOf(world: World): string[] {
-  return anonymousIn(liveChildren(world).map(({ id }) => id));
-}
-
-function withIds(world: World, move: Move): Move {
-  return move.kind === "settle" && isAnonymousId(move.target) ? { ...move, anonymous: anonymousOf(world) } : move;
-}
-
-/** Returns a move of an earlier run with the ids that its child has in this one. */
-function inThisRun(world: World, move: Move): Move {
-  const { sent, anonymous } = move;
-  if (anonymous === undefined) return move;
-  const now = anonymousOf(world);
-  return { ...renumbered(move, anonymous, now), ...(sent && { sent: renumbered(sent, anonymous, now) }) };
-}
-
 /** Returns undefined if JSON would change the value. */
 function exactJson(value: unknown): string | undefined {
   if (value === undefined) return "";
@@ -93,6 +81,7 @@ export class Moves {
   readonly chart: Chart;
   readonly definition: ChartDefinition;
   readonly inputs: Inputs;
+  readonly subjects: Subjects;
   readonly #stepper: Stepper;
 
   constructor(model: AnyModel) {
@@ -100,11 +89,13 @@ export class Moves {
     this.definition = chartWithParams(model.machine);
     this.chart = readChart(model.machine);
     this.inputs = new Inputs(this.chart, model);
+    this.subjects = new Subjects(this.chart, this.definition);
     this.#stepper = new Stepper(this.chart, model);
   }
 
   start(input: unknown, guards: Decisions): AppliedMove {
     return this.#applied(
+      undefined,
       { kind: "start", target: "", case: "", guards },
       this.#stepper.decided(guards, () => this.#stepper.start(input)),
     );
@@ -130,6 +121,12 @@ export class Moves {
     ];
   }
 
+  /** Returns the label by which the page asks for a move. It holds in every process, which an id such as `x:7` does not. */
+  labelOf(world: World, move: Move): string {
+    const actor = move.kind === "settle" ? this.subjectOf(world, move) : undefined;
+    return baseOf({ ...move, target: actor?.shown ?? move.target });
+  }
+
   /**
    * Finds an offered move by its label. A label without a payload's case, such as `PAY` or `charge=done`, also finds the
    * first case, because the search gives the moves other labels while a user takes them.
@@ -138,9 +135,11 @@ export class Moves {
     const offered = this.offered(world);
     const hasPlainLabel = ({ input, move }: OfferedMove): boolean => {
       const end = input?.kind === "settle" && ("error" in input.outcome ? "error" : "done");
-      return input !== undefined && input.kind !== "advance" && baseOf({ ...move, case: end || "" }) === label;
+      return (
+        input !== undefined && input.kind !== "advance" && this.labelOf(world, { ...move, case: end || "" }) === label
+      );
     };
-    return offered.find(({ move }) => baseOf(move) === label) ?? offered.find(hasPlainLabel);
+    return offered.find(({ move }) => this.labelOf(world, move) === label) ?? offered.find(hasPlainLabel);
   }
 
   /** Whether the machine reads anything of a move's event but its type and its sender. */
@@ -172,23 +171,45 @@ export class Moves {
   apply(world: World, move: Move): AppliedMove | undefined {
     const step = this.#step(world, move);
     if (step === undefined) return undefined;
-    return this.#applied(withIds(world, move), step);
+    return this.#applied(world, move, step);
+  }
+
+  /** Returns the actor of an outcome, or the timer to which a wait leads. Other moves have neither. */
+  subjectOf(world: World, move: Move): SavedMove["subject"] {
+    const isToTimer =
+      move.kind === "advance" && ![waits.listed, waits.moment, waits.almost].includes(move.case as never);
+    if (move.kind !== "settle" && !isToTimer) return undefined;
+    const { present, declared } = this.#castOf(world, move);
+    const at = isToTimer ? 0 : present.findIndex(({ id }) => id === move.target);
+    return present[at] && { present, declared, at, shown: present[at].shown };
+  }
+
+  #castOf(world: World, { kind }: Move): NamedCast {
+    return kind === "settle" ? this.subjects.actors(world) : this.subjects.timers(world);
   }
 
   /**
-   * Repeats a move of an earlier version of the file, with the payload that it had then.
-   * @returns undefined if its actor does not run, or no timer does.
+   * Repeats a move of an earlier version of the file, with the payload, and on the actor or timer, that it had then.
+   * @returns why it is not possible, if it is not.
    */
-  repeat(world: World, original: Move): AppliedMove | undefined {
-    const { sent, ...move } = inThisRun(world, original);
-    const found = move.json === undefined ? this.find(world, baseOf(move)) : undefined;
+  repeat(world: World, { subject, sent, label: _, ...saved }: SavedMove): AppliedMove | string {
+    const now = subject && this.#castOf(world, saved);
+    const at = subject && now && counterparts(subject, now).get(subject.at);
+    const isTimer = saved.kind === "advance";
+    if (subject !== undefined && at === undefined)
+      return `the ${isTimer ? "timer" : "actor"} “${subject.shown}” does not run`;
+    if (isTimer && at !== undefined && inOrder(world.timers)[at]?.dueMs !== nextDueMs(world))
+      return `the timer “${now?.present[0]?.shown}” fires first`;
+    const target = isTimer || at === undefined ? saved.target : (now?.present[at]?.id ?? "");
+    const move = { ...saved, target };
+    const found = move.json === undefined && !isTimer ? this.find(world, this.labelOf(world, move)) : undefined;
     const offered = found && { ...found, move: { ...found.move, guards: move.guards } };
+    const earlier = sent && { ...sent, target };
     const isSame = (one: OfferedMove): boolean =>
-      isDeepStrictEqual(this.sentBy(world, one.move), sent) || !this.readsPayload(world, one);
-    const next =
-      sent === undefined || (offered && isSame(offered)) ? (offered?.move ?? move) : { ...sent, guards: move.guards };
-    const applied = this.apply(world, next);
-    return applied && { ...applied, original: withIds(world, inThisRun(world, original)) };
+      isDeepStrictEqual(this.sentBy(world, one.move), earlier) || !this.readsPayload(world, one);
+    const isOwn = earlier !== undefined && !(offered && isSame(offered));
+    const next = isOwn ? { ...earlier, guards: move.guards } : (offered?.move ?? move);
+    return this.apply(world, next) ?? (isTimer ? "no timer runs" : "its payload is not known any more");
   }
 
   /** Returns what an input of the model sends, if that is constant and JSON can express it. */
@@ -211,9 +232,10 @@ export class Moves {
 
   /**
    * Finds moves that take a transition. A payload that satisfies the guards is preferred to overriding them.
-   * @param withPayload gives a move the payload that the user has typed. Only the transition's own event may take it.
-   * @returns one move, or several if earlier timers must fire first; the failing move if the transition throws; else
-   *   none.
+   * @param withPayload gives a move the payload that the user has typed. Only the transition's own event may take it,
+   *   and no guard is overridden for it.
+   * @returns one move, or several if earlier timers must fire first; the move that throws, or whose typed payload is
+   *   refused; else none.
    */
   toTake(
     world: World,
@@ -231,7 +253,8 @@ export class Moves {
     // An eventless transition, or one for a raised event, can follow from any move.
     const candidates = direct.length > 0 || isTimer || withPayload !== undefined ? direct : offered;
     let failed: AppliedMove[] = [];
-    for (const guards of [answers, this.forcing(world, transition, answers)]) {
+    const tried = withPayload === undefined ? [answers, this.forcing(world, transition, answers)] : [answers];
+    for (const guards of tried) {
       for (const candidate of candidates) {
         const move = withPayload?.(candidate) ?? candidate.move;
         const path: AppliedMove[] = [];
@@ -239,7 +262,7 @@ export class Moves {
           const from = path.at(-1)?.step.world ?? world;
           const applied = isTimer && nextDueMs(from) === null ? undefined : this.apply(from, { ...move, guards });
           if (applied === undefined) break;
-          if (applied.step.error !== null && direct.length > 0) failed = [applied];
+          if ((applied.step.error !== null || withPayload !== undefined) && direct.length > 0) failed = [applied];
           if (applied.step.error !== null) break;
           path.push(applied);
           if (applied.step.taken.includes(transition.id)) return path;
@@ -287,6 +310,8 @@ export class Moves {
   #step(world: World, move: Move): Step | undefined {
     const { kind, target, guards, json } = move;
     const stepper = this.#stepper;
+    if (kind === "advance" && move.case === waits.listed)
+      return stepper.decided(guards, () => stepper.wait(world, move.ms));
     if (json !== undefined && kind === "send") {
       const event = { ...(JSON.parse(json) as object), type: target };
       return stepper.decided(guards, () => stepper.send(world, event));
@@ -305,7 +330,8 @@ export class Moves {
   }
 
   /** Keeps only the overrides of guards that the step evaluated. */
-  #applied(move: Move, step: Step): AppliedMove {
+  #applied(before: World | undefined, move: Move, step: Step): AppliedMove {
+    this.subjects.follow(before, step.world);
     const evaluated = step.outcomes.flatMap(({ transition }) => this.chart.byId.get(transition) ?? []);
     const used = Object.entries(move.guards).filter(([key]) =>
       evaluated.some((transition) => usesGuard(transition, key)),

@@ -8,15 +8,18 @@ import type { TraceRecord } from "#protocol/trace";
 export const workbenchCommand = "workbench";
 
 export type WorkbenchRequest =
-  /** Takes the first of these transitions that can be taken, with `json` or else a suitable payload, or by overriding guards. */
+  /** Takes the first of these transitions that can be taken, with `json`, or else with a suitable payload or by overriding guards. */
   | { readonly type: "transition"; readonly ids: readonly string[]; readonly json: string }
   /** Applies an `InputOption`. `json` replaces its proposed payload, unless it is empty. */
   | { readonly type: "input"; readonly label: string; readonly json: string }
   /** Overrides the result of a guard from the next step on. `auto` lets the guard run again. */
   | { readonly type: "guard"; readonly key: string; readonly answer: GuardAnswer }
-  /** Discards the steps after this one. The start is step 0. */
-  | { readonly type: "back"; readonly step: number }
-  /** Starts again. `json` is the machine's input, or empty to keep it. */
+  /** Moves the cursor. The start is step 0. */
+  | { readonly type: "go"; readonly step: number }
+  | { readonly type: "remove"; readonly step: number; readonly count: number }
+  /** Replaces the path by that of the fault which the search has found. */
+  | { readonly type: "fault" }
+  /** Goes to the start, and repeats the steps. `json` is the machine's input, or empty to keep it. */
   | { readonly type: "restart"; readonly json: string }
   | { readonly type: "machine"; readonly name: string }
   | { readonly type: "save" };
@@ -24,7 +27,7 @@ export type WorkbenchRequest =
 export type GuardAnswer = "auto" | "true" | "false";
 
 export interface InputOption {
-  /** Identifies the input, as in generated tests: `PAY:large`, `charge=done`, `advance`. */
+  /** Identifies the input: `PAY:large`, `charge=done`, `advance`. */
   readonly label: string;
   readonly kind: "event" | "resolve" | "reject" | "snapshot" | "timer";
   /** The event's type, the actor's name, or the delay. */
@@ -35,6 +38,10 @@ export interface InputOption {
   readonly beyondJson: string;
   /** What the input would do: the states that it enters, or why it has no effect. */
   readonly preview: string;
+  /** Whether it would take a transition. */
+  readonly isTaken: boolean;
+  /** The ids of the transitions that the active states declare for it. */
+  readonly transitions: readonly string[];
   /** Whether the input needs a payload that the search has yet to find. It then has no payload and no preview. */
   readonly isWaiting?: boolean;
 }
@@ -51,19 +58,34 @@ export interface WorkbenchStep {
   readonly effects: readonly string[];
 }
 
-/** The simulated actor. `steps` is empty while the machine is being analysed, and if it cannot start. */
+/** A step that is kept, although it cannot be taken at present. */
+export interface BlockedStep {
+  readonly label: string;
+  /** A clause such as `throws: …`. It is empty if the step only waits for an earlier one. */
+  readonly problem: string;
+}
+
+/** The simulated actor at the cursor. `steps` is empty while the machine is being analysed, and if it cannot start. */
 export interface SimulationView {
   readonly steps: readonly WorkbenchStep[];
+  /** The steps after those of `steps`. */
+  readonly blocked: readonly BlockedStep[];
+  /** An index into `steps`. */
+  readonly cursor: number;
+  /** The machine's input as JSON. It is absent if the machine reads none. */
+  readonly input?: string;
   readonly isDone: boolean;
   readonly context: TraceRecord["context"];
-  /** The context before the last step. */
+  /** The context before the step at the cursor. */
   readonly contextBefore?: TraceRecord["context"];
   readonly inputs: readonly InputOption[];
   readonly guards: readonly { readonly key: string; readonly text: string; readonly answer: GuardAnswer }[];
   /** The ids of the transitions that start in an active state. */
   readonly enabled: readonly string[];
-  /** One sentence for each invariant that fails at the end of the path. */
+  /** One sentence for the fault that the search has found, and one for each invariant that fails on the path. */
   readonly violations?: readonly string[];
+  /** Whether the first of `violations` has steps, and the path has others. */
+  readonly canPlayFault?: boolean;
   /** Whether the search for payloads and faults still runs. */
   readonly isSearching?: boolean;
   /** Why the machine does not start, or what a reload did to the path. */

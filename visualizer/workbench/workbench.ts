@@ -8,15 +8,15 @@ import type { Json } from "#protocol/trace";
 import type { CommandPort } from "../server/commands.ts";
 import type { Definitions, MachineChart } from "../history/stream.ts";
 import type { ChildLink, SimulationView, SourcePlaces, WorkbenchRequest } from "./page-protocol.ts";
-import { anonymousIn, renumbered } from "./anonymous-children.ts";
 import { MachineProcess } from "./machine-process.ts";
-import { hasSteps, type MachineReply, type Provisional, type WorkbenchOptions } from "./messages.ts";
+import type { MachineReply, Provisional, WorkbenchOptions } from "./messages.ts";
 import type { SavedSimulation } from "./simulation.ts";
 import { SourceWatcher } from "./source-watcher.ts";
-import { formatStep, parseStep } from "#coverage/engine/step";
 
 const notStarted: SimulationView = {
   steps: [],
+  blocked: [],
+  cursor: -1,
   isDone: false,
   context: {},
   inputs: [],
@@ -66,13 +66,15 @@ export class Workbench {
   }
 
   /**
-   * Loads the file for the first time. An error in its code is shown on the page instead.
+   * Loads the file for the first time. An error in its code is shown on the page instead, and so is a long wait.
    * @throws QuorateError INVALID_ARGUMENT if there is no such file, or no such machine in it.
    */
   async open(): Promise<void> {
     const file = this.#options.target.replace(/(?<=.)#[^#]*$/, "");
     if (existsSync(file)) this.#watcher.add([realpathSync(file)]);
-    const error = await this.#load("");
+    const error = await new Promise<MachineReply["error"]>((resolve) => {
+      void this.#load("", () => resolve(undefined)).then(resolve);
+    });
     if (error?.code === "INVALID_ARGUMENT") throw new QuorateError(error.code, error.message);
   }
 
@@ -89,10 +91,17 @@ export class Workbench {
   }
 
   /** Resolves when the chart is published. The payload search follows, so that it does not delay the drawing. */
-  async #load(machine: string): Promise<MachineReply["error"]> {
+  async #load(machine: string, onDelay?: () => void): Promise<MachineReply["error"]> {
     this.#loading?.end();
     const next = this.#takeSpare();
     this.#loading = next;
+    next.onDelay = (reason) => {
+      if (this.#loading !== next) return;
+      this.#loadError = `${this.#options.target} is still loading: ${reason}`;
+      this.#watcher.isAnySourceRelevant = true;
+      this.#changed();
+      onDelay?.();
+    };
     const { error, chart, files = [] } = await next.call({ type: "load", options: this.#options, machine });
     if (this.#loading !== next || this.#isClosed) return undefined;
     this.#loading = undefined;
@@ -132,10 +141,10 @@ export class Workbench {
     if (first !== this.#current || this.#isClosed) return;
     if (!isSearching) return this.#prepareSpare();
     const second = (this.#searching = this.#takeSpare());
-    const hasPath = hasSteps(this.#saved);
+    const saved = this.#saved;
     const loaded = await second.call({ type: "load", options: this.#options, machine });
     this.#prepareSpare();
-    const { error, payloads } = loaded.error === undefined ? await second.call({ type: "search", hasPath }) : loaded;
+    const { error, payloads } = loaded.error === undefined ? await second.call({ type: "search", saved }) : loaded;
     if (payloads !== undefined) this.#payloads.set(machine, payloads);
     await this.#inTurn(async () => {
       if (first !== this.#current || this.#isClosed) return;
@@ -143,12 +152,11 @@ export class Workbench {
       [this.#current, this.#searching] = [kept, undefined];
       ended.end();
       const [waiting, steps] = [this.#waiting, Math.max(1, this.#view.steps.length)];
-      const earlier = this.#view;
       this.#waiting = undefined;
       await this.#start(kept, error && { ...provisional, searchError: error.message });
       // The click does not apply to another path, such as that of a fault.
       if (waiting !== undefined && kept === this.#current && this.#view.steps.length === steps)
-        await this.#resume(this.#translated(waiting, earlier));
+        await this.#resume(waiting);
     });
   }
 
@@ -159,7 +167,7 @@ export class Workbench {
     const isSearching = simulation?.view.isSearching === true;
     this.#view = simulation?.view ?? { ...notStarted, notice: `The machine does not start: ${error?.message}` };
     // Until the search has ended, a path can break off for lack of a payload, so the whole one is kept.
-    if (!isSearching) this.#keepPath(simulation?.saved);
+    if (!isSearching) this.#saved = simulation?.saved ?? this.#saved;
     this.#changed();
     return isSearching;
   }
@@ -193,18 +201,7 @@ export class Workbench {
 
   async #handle(request: WorkbenchRequest): Promise<Json> {
     if (request.type === "machine") return (await this.#load(request.name))?.message ?? "";
-    const [asked, view] = [this.#current, this.#view];
-    return this.#inTurn(() => this.#simulate(asked === this.#current ? request : this.#translated(request, view)));
-  }
-
-  /** Translates a click on the view of an earlier process, whose anonymous children had other ids. */
-  #translated(request: SimulationRequest, earlier: SimulationView): SimulationRequest {
-    if (request.type !== "input") return request;
-    const step = parseStep(request.label);
-    if (step.kind !== "settle") return request;
-    const idsIn = ({ inputs }: SimulationView): string[] =>
-      anonymousIn(inputs.map(({ label }) => parseStep(label).target));
-    return { ...request, label: formatStep(renumbered(step, idsIn(earlier), idsIn(this.#view))) };
+    return this.#inTurn(() => this.#simulate(request));
   }
 
   async #simulate(request: SimulationRequest): Promise<Json> {
@@ -214,15 +211,10 @@ export class Workbench {
     if (current === this.#current && current.hasEnded && !this.#isClosed) void this.#load(this.#chart?.name ?? "");
     this.#waiting = mustWait === true ? request : undefined;
     this.#view = simulation?.view ?? this.#view;
-    this.#keepPath(simulation?.saved);
+    this.#saved = simulation?.saved ?? this.#saved;
     this.#changed();
     if (error !== undefined) throw new QuorateError("INVALID_ARGUMENT", error.message);
-    return written === undefined ? "" : `Saved as ${written}`;
-  }
-
-  /** The earlier path is kept for the next save of a machine that does not start at present. */
-  #keepPath(saved: SavedSimulation | undefined): void {
-    if (saved !== undefined && saved.moves.length > 0) this.#saved = saved;
+    return written === undefined ? "" : `Saved as ${written}, up to step ${this.#view.cursor}`;
   }
 
   #changed(): void {
@@ -242,15 +234,27 @@ export class Workbench {
 
 /** @throws QuorateError INVALID_ARGUMENT */
 function readRequest(request: Json | undefined): WorkbenchRequest {
-  const { type, ids, label, json = "", key, answer, step, name } = (request ?? {}) as Readonly<Record<string, unknown>>;
+  const {
+    type,
+    ids,
+    label,
+    json = "",
+    key,
+    answer,
+    step,
+    count,
+    name,
+  } = (request ?? {}) as Readonly<Record<string, unknown>>;
   const isText = (value: unknown): value is string => typeof value === "string";
   if (type === "transition" && Array.isArray(ids) && ids.every(isText) && isText(json)) return { type, ids, json };
   if (type === "input" && isText(label) && isText(json)) return { type, label, json };
   if (type === "guard" && isText(key) && (answer === "auto" || answer === "true" || answer === "false"))
     return { type, key, answer };
-  if (type === "back" && Number.isSafeInteger(step)) return { type, step: step as number };
+  const isWhole = (value: unknown): value is number => Number.isSafeInteger(value);
+  if (type === "go" && isWhole(step)) return { type, step };
+  if (type === "remove" && isWhole(step) && isWhole(count)) return { type, step, count };
   if (type === "restart" && isText(json)) return { type, json };
   if (type === "machine" && isText(name)) return { type, name };
-  if (type === "save") return { type };
+  if (type === "save" || type === "fault") return { type };
   throw new QuorateError("INVALID_ARGUMENT", "this is no request of the workbench");
 }

@@ -2,7 +2,7 @@
 /** What a click does in `quorate inspect FILE`. Source: docs/guides/INSPECTOR.md, "Try a file". */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { assign, createMachine, spawnChild } from "xstate";
+import { assign, createMachine, fromPromise, spawnChild } from "xstate";
 import { plainText } from "#visualizer/application/plain-text";
 import { type SavedSimulation, Simulation } from "#visualizer/workbench/simulation";
 import { viewOf } from "#visualizer/workbench/view";
@@ -21,7 +21,7 @@ it("a click overrides the guards that stand before its transition, and its own",
   simulation.takeTransition(["a|go|1"]);
   expect(labels(simulation)).toEqual(["start", "go unless first if never"]);
   expect(() => simulation.takeTransition(["a|go|0"])).toThrow("starts in a, which is not active");
-  simulation.back(0);
+  simulation.remove(1, 1);
   simulation.takeTransition(["a|go|2"]);
   expect(statesOf(simulation)).toEqual(["d"]);
 });
@@ -81,7 +81,7 @@ it("the model's own input, when typed, replaces an earlier one", () => {
 it("an edit that removes a timer says so", () => {
   const before = simulate({ after: { 5: { actions: "tick" } } });
   before.applyInput("advance", "");
-  expect(simulate({}, before.saved).notice).toContain("Step 1 is not possible: no timer runs.");
+  expect(simulate({}, before.saved).notice).toContain("Step 1 is not possible: the timer “after 5 ms” does not run.");
 });
 
 it("a click on a transition takes the typed payload, and a timer refuses one", () => {
@@ -155,7 +155,7 @@ it("a proposed payload stays when the edited model proposes another, and a new g
     label: 'pay {"cents":5}',
     outcome: expect.stringContaining("refused by"),
   });
-  expect(labels(simulateWith(5, stricter.saved))).toEqual(["start", "pay:enough"]);
+  expect(labels(simulateWith(5, stricter.saved))).toEqual(["start", 'pay {"cents":5}']);
 });
 
 it("a proposal is JSON that the payload field takes, and names what JSON cannot express", () => {
@@ -178,4 +178,110 @@ it("a proposal is JSON that the payload field takes, and names what JSON cannot 
   expect(beyondJson).toMatch(/^at: new Date\(/);
   simulation.applyInput(label, payload);
   expect(viewOf(simulation).context["seen"]).toEqual({ id: "a" });
+});
+
+const loading = (id: string, state: string) => ({
+  id,
+  initial: "idle",
+  states: {
+    idle: { on: { go: state } },
+    [state]: { invoke: { src: fromPromise(async () => 1), onDone: "ready" } },
+    ready: { on: { again: "idle" } },
+  },
+});
+function walked(config: object, ...names: string[]): Simulation {
+  const simulation = simulate(config);
+  for (const name of names) simulation.applyInput(name, "");
+  return simulation;
+}
+
+it("the step of an actor without an id survives the renaming of its state, and of the machine", () => {
+  const { saved } = walked(loading("fetcher", "loading"), "go", "loading=done", "again");
+  for (const [id, state] of [
+    ["fetcher", "busy"],
+    ["getter", "loading"],
+  ] as const) {
+    const edited = simulate(loading(id, state), saved);
+    expect([labels(edited), edited.notice]).toEqual([["start", "go", `${state} done`, "again"], ""]);
+  }
+});
+
+it("no other actor takes the place of one that does not run, and a click keeps the later steps", () => {
+  const shop = (first: string, withCharge = true) => ({
+    initial: "cart",
+    states: {
+      cart: { on: { pay: first } },
+      ...(withCharge && { paying: { invoke: { src: "charge", onDone: "paid" } } }),
+      shipping: { invoke: { src: "parcel", onDone: withCharge ? "paying" : "paid" } },
+      paid: { on: { again: "cart" } },
+    },
+  });
+  const { saved } = walked(shop("paying"), "pay", "charge=done", "again");
+  const blocked = [
+    { label: "charge done", problem: "is not possible: the actor “charge” does not run" },
+    { label: "again", problem: "" },
+  ];
+  expect(simulate(shop("shipping", false), saved).blocked).toEqual(blocked);
+  const edited = simulate(shop("shipping"), saved);
+  expect(edited.blocked).toEqual(blocked);
+  edited.applyInput("parcel=done", "");
+  expect(labels(edited)).toEqual(["start", "pay", "parcel done", "charge done", "again"]);
+});
+
+it("no other timer fires in place of a step's own without a notice", () => {
+  const timed = (...delays: number[]) => ({ after: Object.fromEntries(delays.map((ms) => [ms, { actions: "tick" }])) });
+  const { saved } = walked(timed(50, 90), "advance");
+  const after = (...delays: number[]) => simulate(timed(...delays), saved);
+  expect(after(90).notice).toContain("Step 1 is not possible: the timer “after 50 ms” does not run");
+  expect(after(10, 50, 90).notice).toContain("Step 1 is not possible: the timer “after 10 ms” fires first");
+  expect(after(60, 90).notice).toBe("Step 1 was “after 50 ms”, and is “after 60 ms” now.");
+  expect([labels(after(50, 70)), after(50, 70).notice]).toEqual([["start", "after 50 ms"], ""]);
+});
+
+it("looking at an earlier step and a restart delete nothing, and a new step is inserted at the cursor", () => {
+  const add = { actions: assign({ sum: ({ context, event }) => context["sum"] + event["n"] }) };
+  const simulation = simulate({ context: { sum: 0 }, on: { add } });
+  for (const n of [1, 2, 4]) simulation.applyInput("add", `{"n":${n}}`);
+  const whole = labels(simulation);
+  simulation.goTo(1);
+  expect([viewOf(simulation).context, labels(simulation)]).toEqual([{ sum: 1 }, whole]);
+  simulation.restart("");
+  simulation.applyInput("add", '{"n":1}');
+  expect([simulation.cursor, labels(simulation)]).toEqual([1, whole]);
+  simulation.applyInput("add", '{"n":8}');
+  simulation.goTo(4);
+  expect(viewOf(simulation).context).toEqual({ sum: 15 });
+  simulation.remove(2, 1);
+  expect([viewOf(simulation).context, labels(simulation)]).toEqual([{ sum: 7 }, whole]);
+});
+
+it("a spawned actor keeps its step when that of an earlier one is inserted", () => {
+  const job = fromPromise(async () => 1);
+  const context = ({ spawn }: { spawn: (logic: unknown) => unknown }) => ({ jobs: [1, 2, 3].map(() => spawn(job)) });
+  const simulation = walked({ context }, "actor 2=done");
+  simulation.goTo(0);
+  simulation.applyInput("actor=done", "");
+  expect(labels(simulation)).toEqual(["start", "actor done", "actor 2 done"]);
+});
+
+it("a click on a transition never forces a typed payload past its guard", () => {
+  const validItem = ({ event }: { event: Record<string, unknown> }) => event["item"] !== "";
+  const simulation = simulate({
+    initial: "a",
+    states: { a: { on: { add: { guard: validItem, target: "b" } } }, b: {} },
+  });
+  simulation.takeTransition(["a|add|0"], '{"item":""}');
+  expect(viewOf(simulation).steps[1]).toMatchObject({ label: 'add {"item":""}', outcome: "refused by [validItem]" });
+  simulation.takeTransition(["a|add|0"], '{"item":"x"}');
+  expect([statesOf(simulation), simulation.notice]).toEqual([["b"], ""]);
+});
+
+it("an event is not refused by the guard of an eventless transition", () => {
+  const chartOf = (on: object) => ({
+    initial: "a",
+    states: { a: { always: { guard: "isFull", target: "b" }, on }, b: {} },
+  });
+  const refused = walked(chartOf({ add: { guard: "isValid", target: "b" } }), "add");
+  const unhandled = simulate(chartOf({}), refused.saved);
+  expect([refused, unhandled].map((one) => viewOf(one).steps[1]?.outcome)).toEqual(["refused by [isValid]", "ignored"]);
 });

@@ -96,8 +96,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.locator('[data-searching="false"]').waitFor();
     const context = await page.locator(".context .tree").boundingBox();
     expect(context!.y + context!.height).toBeLessThan((await page.locator(".path").boundingBox())!.y);
-    await page.getByLabel("Payload").fill('{"item":"mine"}');
-    await page.keyboard.press("Enter");
+    await page.getByLabel("payload of a", { exact: true }).fill('{"item":"mine"}');
     await page.keyboard.press("Enter");
     await page.locator(".context", { hasText: "mine" }).waitFor();
     await press("Save as test");
@@ -107,6 +106,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
   });
 
   const path = () => page.locator(".path .step-name").allInnerTexts();
+  const cursorAt = (step: number) => page.locator(`[data-step="${step}"] [aria-current]`).waitFor();
   async function openCart(): Promise<string> {
     const file = await openFile(`export const cart = createMachine({ id: "cart", initial: "empty",
       states: { empty: { on: { add: "full" } }, full: { on: { clear: "empty" } } } });`);
@@ -121,7 +121,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
 
   it("gives a typed payload to the clicked transition only", async () => {
     await openCart();
-    await page.getByLabel("Payload").fill('{"id":7}');
+    await page.getByLabel("payload of add").fill('{"id":7}');
     await page.locator('[data-edge="empty->full"]').first().dispatchEvent("click");
     await active("full");
     await page.locator('[data-input="clear"]').click();
@@ -143,9 +143,40 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     for (const event of ["add", "clear"]) await page.locator(`[data-input="${event}"]`).click();
     await expect.poll(path).toEqual(["start", "add", "clear"]);
     await press("Step back");
-    await expect.poll(path).toEqual(["start", "add"]);
+    await cursorAt(1);
     await clickAgain();
-    await expect.poll(path).toEqual(["start"]);
+    await cursorAt(0);
+    expect(await path()).toEqual(["start", "add", "clear"]);
+    await press("Step forward");
+    await active("full");
+    await press("Delete the later steps");
+    await expect.poll(path).toEqual(["start", "add"]);
+  });
+
+  it("gives an event one row, and restarts with the machine's input, whatever payload is typed", async () => {
+    await openFile(`export const bank = createMachine({ id: "bank", context: ({ input }) => ({ sum: input.sum }), on: {
+      take: [5, 50].map((n) => ({ guard: ({ event }) => event.cents === n, actions: assign({ sum: n }) })) } });`);
+    await page.getByLabel("Proposals for take").waitFor();
+    expect(await page.locator("[data-input]").allInnerTexts()).toEqual(["take"]);
+    await page.getByLabel("input of the machine").fill('{"sum":7}');
+    await page.getByLabel("payload of take").fill('{"sum":1,"cents":50}');
+    await press("take");
+    await cursorAt(1);
+    await press("Restart");
+    await expect.poll(path).toEqual(['start {"sum":7}', 'take {"sum":1,"cents":50}']);
+    await page.locator(".context", { hasText: "sum: 7" }).waitFor();
+    expect(await faultsOf(page)).toEqual([]);
+  });
+
+  it("links a state and a transition to their lines in the editor, also after an edit has moved them", async () => {
+    const file = await openCart();
+    const link = () => page.locator("[data-source] a").getAttribute("href");
+    await page.locator('[data-edge="empty->full"]').first().dispatchEvent("click");
+    await expect.poll(link).toBe(`vscode://file${file}:3`);
+    writeFileSync(file, readFileSync(file, "utf8").replace("states: {", "\nstates: {").replace("full: {", "\nfull: {"));
+    await expect.poll(link).toBe(`vscode://file${file}:4`);
+    await page.locator('[data-state="full"] .title').click();
+    await expect.poll(link).toBe(`vscode://file${file}:5`);
   });
 
   it("opens the invoked and the spawned children of a file from their states, and keeps the parent's path", async () => {
@@ -202,9 +233,10 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await expect.poll(() => page.locator(".step-name").allInnerTexts()).toEqual(["start", "push", "push", "pay"]);
     await checkLook(page, "file-invariant");
     await press("Step back");
-    await violation.waitFor({ state: "detached" });
-    await press("pay");
-    await violation.waitFor();
+    await active("shut");
+    await press("Delete step 1");
+    await press("Replace the path by its steps");
+    await violation.filter({ hasText: "Step 3" }).waitFor();
   });
 
   it("says which buttons wait for the search, and saves a test for node:test in a project without a runner", async () => {
@@ -271,12 +303,12 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await page.locator("[data-source]", { hasText: "order.mjs:15" }).waitFor();
     await press("Reject charge");
     await active("cart");
-    await page.getByLabel("Payload").fill('{"total": 3}');
+    await page.getByLabel("payload of PAY").fill('{"total": 3}');
     await page.locator('[data-input^="PAY"]').first().click();
     await page.locator("[data-step]", { hasText: "refused by [event.total > limit]" }).waitFor();
-    await press("Step back");
+    await press("Delete step 3");
     await page.locator('[data-step="3"]').waitFor({ state: "detached" });
-    await page.getByLabel("Payload").fill('{"total": 42}');
+    await page.getByLabel("payload of PAY").fill('{"total": 42}');
     await page.locator('[data-input^="PAY"]').first().click();
     await press("Resolve charge");
     await active("paid");
@@ -300,7 +332,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
       order.replace("shipped: {", "lost: {},\nshipped: {").replace('target: "paying"', 'target: "paid"'),
     );
     await page.locator('[data-state="lost"]').waitFor();
-    await page.locator('[data-step="2"]').waitFor({ state: "detached" });
+    await page.locator('[data-step="2"][data-blocked="true"]').waitFor();
     await active("paid");
     save("limit.mjs", "\nexport const limit = ;");
     await page.locator("[data-load-error]", { hasText: "limit.mjs:2" }).waitFor();

@@ -1,5 +1,7 @@
 /** The list of planned tests, and the steps of the one that is played. */
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { candidatesByLeaf, isGuarded } from "../../application/step-outcome.ts";
+import { chart } from "../state/selection.ts";
 import type { PlannedStep } from "../../history/stream.ts";
 import { play, position, tests } from "./tests.ts";
 
@@ -101,11 +103,15 @@ function reveal(step: Element | null): void {
   else if (own.bottom > around.bottom) view.scrollTop += own.bottom - around.bottom;
 }
 
-function resultOf({ states, taken }: PlannedStep, before: PlannedStep | undefined): string {
+function resultOf({ states, taken, refused }: PlannedStep, before: PlannedStep | undefined): string {
   if (before === undefined) return states.join(", ");
   const reached = states.filter((path) => !before.states.includes(path));
   if (reached.length > 0) return `→ ${reached.join(", ")}`;
-  return taken.length === 0 ? "nothing happens" : "stays";
+  if (taken.length > 0) return "no change of state";
+  const definition = chart.value?.definition;
+  const tried = definition && refused !== undefined ? candidatesByLeaf(definition, before.states, refused) : [];
+  const guards = new Set(tried.flat().flatMap((one) => (isGuarded(one) ? `[${one.guard}]` : [])));
+  return guards.size === 0 ? "nothing happens" : `refused by ${[...guards].join(", ")}`;
 }
 
 /** Shows the effects that a step requests, and the changes of the context. */

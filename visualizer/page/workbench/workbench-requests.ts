@@ -1,6 +1,6 @@
 /** Sends the user's clicks to the simulation, and keeps the result of the last one. */
 import { computed, signal } from "@preact/signals";
-import { workbenchCommand, type WorkbenchRequest } from "../../workbench/page-protocol.ts";
+import { type InputOption, workbenchCommand, type WorkbenchRequest } from "../../workbench/page-protocol.ts";
 import { command } from "../state/connection.ts";
 import { pointAtTransitions } from "./source-links.tsx";
 import { workbench } from "./workbench.ts";
@@ -10,24 +10,19 @@ const reply = signal({ isError: false, text: "", loads: 0 });
 /** The result of the last request, until the file is loaded again. */
 export const feedback = computed(() => (reply.value.loads === workbench.value?.loads ? reply.value : undefined));
 
-export const payload = signal("");
+/** What the user has chosen in each row of "Next step": a proposal by its label, or a payload of their own. */
+export const drafts = signal<Readonly<Record<string, { readonly label: string; readonly typed: string }>>>({});
+
+/** All payloads of one event, and all results of one actor, share a row. */
+export const rowOf = ({ kind, name }: InputOption): string => `${kind} ${name}`;
 
 /** The ids of the transitions that start in an active state. */
 export const enabled = computed(() => new Set(workbench.value?.enabled));
 
-/** @returns whether the request succeeded. */
-export async function request(wanted: WorkbenchRequest): Promise<boolean> {
+export async function request(wanted: WorkbenchRequest): Promise<void> {
   const { ok, result, message } = await command(workbenchCommand, { request: wanted });
   const text = ok ? (result as string) : `${message.charAt(0).toUpperCase()}${message.slice(1)}`;
   reply.value = { isError: !ok, text, loads: workbench.peek()?.loads ?? 0 };
-  return ok;
-}
-
-/** A typed payload is used once. It comes back if its request is refused. */
-export async function requestWithPayload(wanted: (json: string) => WorkbenchRequest): Promise<void> {
-  const json = payload.peek();
-  payload.value = "";
-  if (!(await request(wanted(json))) && payload.peek() === "") payload.value = json;
 }
 
 /** Returns the click handler of a shape that shows these transitions; undefined outside the workbench. */
@@ -36,6 +31,8 @@ export function takeOnClick(ids: readonly string[]): ((event: Event) => void) | 
   return (event) => {
     event.stopPropagation();
     pointAtTransitions(ids);
-    void requestWithPayload((json) => ({ type: "transition", ids, json }));
+    const own = workbench.peek()?.inputs.filter(({ transitions }) => transitions.some((id) => ids.includes(id)));
+    const json = own?.map((one) => drafts.peek()[rowOf(one)]?.typed).find(Boolean) ?? "";
+    void request({ type: "transition", ids, json });
   };
 }

@@ -10,9 +10,9 @@ export const workbench = signal<WorkbenchView | null>(null);
 export const isWorkbench = computed(() => workbench.value !== null);
 
 export const simulated = computed<ActorNow | null>(() => {
-  const { steps = [], context = {} } = workbench.value ?? {};
-  const last = steps.at(-1);
+  const { steps = [], cursor = 0, context = {} } = workbench.value ?? {};
+  const last = steps[cursor];
   return last === undefined
     ? null
-    : { ...actorAfter({ ...last, event: last.label }, steps.at(-2), steps.length - 1), context };
+    : { ...actorAfter({ ...last, event: last.label }, steps[cursor - 1], cursor), context };
 });
