@@ -45,7 +45,7 @@ describe("inspectActor", () => {
       { timeout: 600_000 },
     );
     const snapshot = events.at(-1) as { snapshot: { context: { big: string; when: string; more: object } } };
-    expect(snapshot.snapshot.context).toMatchObject({ when: "1970-01-01T00:00:00.000Z", more: { a: "1n" } });
+    expect(snapshot.snapshot.context).toMatchObject({ when: "1970-01-01T00:00:00.000Z", more: { a: "(1n)" } });
     expect(snapshot.snapshot.context.big.length).toBeLessThan(600);
     await inspection.stop();
     await inspection.stop();

@@ -207,7 +207,7 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
 
     await show("cluster");
     await page.locator(`[data-cell="peer demo ${next}"][data-cell-state="leading"]`).waitFor();
-    await page.locator(`[data-cell="peer demo ${killed}"]`, { hasText: "gone" }).waitFor();
+    await page.locator(`[data-cell="peer demo ${killed}"]`, { hasText: "dead" }).waitFor();
     await counted(`[data-token="${killed}"]`, 0);
     await page.locator(`[data-token="${next}"][data-at="leading"]`).waitFor();
 

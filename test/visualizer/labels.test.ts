@@ -3,13 +3,15 @@ import { describe, expect, it } from "vitest";
 import { assign, createMachine, raise, spawnChild } from "xstate";
 import { drawWithLinks } from "#api/inspection/draw-machine";
 import { childLinks } from "#cli/charts/child-links";
+import { catalogue } from "#machines/catalogue";
 import { isChartList } from "#visualizer/application/application-frames";
 import { releasedCharts } from "#visualizer/released-charts/releases";
 import { type ChartDefinition, chartDefinition } from "#visualizer/chart/definition";
 import type { ChartView } from "#visualizer/chart/drawing";
 import { layoutChart } from "#visualizer/chart/layout";
 import { chartMermaid } from "#visualizer/chart/mermaid";
-import { type ChartPart, partsOf, wholeView } from "#visualizer/chart/parts";
+import { type ChartPart, overviewOf, partsOf, wholeView } from "#visualizer/chart/parts";
+import { usualWaysOf } from "#visualizer/chart/usual-ways";
 import { eventName } from "#visualizer/chart/wording";
 
 const dialog = chartDefinition(
@@ -121,6 +123,29 @@ describe("a drawing", () => {
     expect([svg.match(/class="edge"/g)?.length, svg.match(/data-edge=/g)?.length]).toEqual([2, 5]);
     const mermaid = chartMermaid(chartDefinition(machine));
     expect([mermaid.match(/^ *[$\w]+ --> /gm)?.length, mermaid.includes('"from a, b, c, d"')]).toEqual([2, true]);
+  });
+
+  it.each(["peer", "exchange", "manager"] as const)("has words on each arrow of the %s's overview", (name) => {
+    const definition = chartDefinition(catalogue[name]);
+    const { edges } = partsOf(definition, overviewOf(definition, true));
+    expect(Object.fromEntries(edges.map(({ id, words }) => [id, words]))).toEqual(usualWaysOf(definition));
+  });
+
+  it("names a shared arrow in the box of each of its states", () => {
+    const on = { CLOSE: "menu" };
+    const states = { menu: {}, a: { on }, b: { on }, c: { on }, d: { on }, e: {} };
+    const { children } = partsOf(chartDefinition(createMachine({ initial: "menu", states })), wholeView);
+    const named = children.filter(
+      ({ shape }) => shape?.lines[0]?.spans.map(({ text }) => text).join("") === "CLOSE → menu",
+    );
+    expect(named.map(({ id }) => id)).toEqual(["a", "b", "c", "d"]);
+  });
+
+  it.each(["b", "#second"])("draws the default target %s of a history state", (target) => {
+    const states = { a: {}, b: { id: "second" }, last: { type: "history", target } } as const;
+    const definition = chartDefinition(createMachine({ initial: "p", states: { p: { initial: "a", states } } }));
+    expect(textsOf(wholeView, definition)).toMatchObject({ "p.last->p.b": "default" });
+    expect(chartMermaid(definition)).toContain("p_last --> p_b : default");
   });
 
   it("links a state to the picture of its child machine", async () => {

@@ -380,12 +380,12 @@ describe.skipIf(chromium === undefined)(
         before: [before],
         after: [after],
       });
-      const chosen = () => page.locator('.chart-switch [aria-pressed="true"]').innerText();
+      const chosen = () => page.locator('.chart-switch [aria-pressed="true"]').getAttribute("data-machine");
       n1.send([n1.record({ ...other("manager", "manager:n1", "joining.asking", "joining.asking"), kind: "snapshot" })]);
       await page.locator('[data-machine="manager"]').press("Enter");
       await page.locator('[data-token="n1"][data-at="joining"]').waitFor();
       await page.locator(".inner-state", { hasText: "asking" }).waitFor();
-      await expect.poll(() => page.locator(".arrow-words").count()).toBe(8);
+      await expect.poll(() => page.locator(".arrow-words").count()).toBe(11);
       await expect.poll(() => page.locator('[data-seat="n1"]').innerText()).toContain("leading");
 
       await page.locator('[data-machine="exchange"]').click();
@@ -393,7 +393,7 @@ describe.skipIf(chromium === undefined)(
       n2.send([n2.record(other("exchange", "exchange:demo/n2", "asking", "verifying"))]);
       await page.locator('[data-token="n2"][data-at="verifying"]').waitFor();
       expect([await page.locator(".arrow-words").count(), await page.locator("[data-last-run]").count()]).toEqual([
-        7, 0,
+        11, 0,
       ]);
       const end = other("exchange", "exchange:demo/n2", "verifying", "failed");
       n2.send([n2.record(end), n2.record({ ...end, kind: "stopped" })]);
@@ -410,9 +410,9 @@ describe.skipIf(chromium === undefined)(
 
     it("labels the arrows of an election, and drops a label once the pointer is elsewhere", async () => {
       const page = await openElection();
-      await expect.poll(() => page.locator(".arrow-words").count()).toBe(7);
+      await expect.poll(() => page.locator(".arrow-words").count()).toBe(15);
       // Each element leaves the document under the pointer, and so gets no `pointerleave`.
-      await page.locator('[data-edge="*->repair"] .head').hover({ force: true });
+      await page.locator('[data-edge="repair->probe"] .head').hover({ force: true });
       await page.locator(".arrow-name").waitFor();
       await showView(page, "keys");
       await page.locator("h1").hover();

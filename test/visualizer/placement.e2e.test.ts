@@ -108,7 +108,7 @@ it("shows the whole name of each node", async () => {
   await expect.poll(() => page.evaluate(cut)).toBe(0);
 });
 
-it("keeps the minimap off the leader", async () => {
+it("keeps the minimap off the states", async () => {
   const { inspector } = await startInspectedCluster();
   await page.setViewportSize({ width: 1240, height: 760 });
   onTestFinished(() => page.setViewportSize({ width: 1440, height: 900 }));
@@ -116,10 +116,12 @@ it("keeps the minimap off the leader", async () => {
   // The whole chart fits, so there is a minimap only after a zoom.
   await page.locator('[data-token][data-at="leading"]').waitFor();
   await page.locator(".chart-view").press("+");
-  const [map, leader] = [page.locator(".minimap"), page.locator('[data-token][data-at="leading"]')];
-  await eventually("the minimap does not cover the leader", async () => {
-    const [a, b] = [(await map.boundingBox())!, (await leader.boundingBox())!];
-    return a.x + a.width <= b.x || b.x + b.width <= a.x || b.y + b.height <= a.y;
+  await eventually("the minimap covers no state, or has shrunk", async () => {
+    const a = (await page.locator(".minimap").boundingBox())!;
+    const boxes = await Promise.all((await page.locator(".state > .box").all()).map((one) => one.boundingBox()));
+    const isClear = (b: typeof a): boolean =>
+      a.x + a.width <= b.x || b.x + b.width <= a.x || b.y + b.height <= a.y || a.y + a.height <= b.y;
+    return a.width <= 32 || boxes.every((box) => isClear(box!));
   });
 });
 

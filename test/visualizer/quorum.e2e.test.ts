@@ -237,8 +237,8 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       await page.locator(`[data-term="${term}"]`).first().focus();
       await see(".tip", `${term} is`);
     }
-    await page.locator('[data-edge="*->repair"]').dispatchEvent("pointerenter");
-    await see(".arrow-name", "treeCorrupted");
+    await page.locator('[data-edge="repair->probe"]').dispatchEvent("pointerenter");
+    await see(".arrow-name", "repairComplete");
     await showView("keys");
     await see("[data-values-hidden]", "--show-values");
     await putSurely(client.ensemble("demo"), "a", 0);
@@ -268,6 +268,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       ["Restart", "live"],
     ]) {
       await page.locator('[data-seat="n2"]').press("Enter");
+      await see('.node-pane [data-fact="epoch"] .chosen', /\d/);
       if (action === "Pause") expect(await faultsOf(page)).toEqual([]);
       await page.getByRole("button", { name: `${action} n2`, disabled: false }).press("Enter");
       await see(`[data-seat="n2"][data-condition="${condition}"]:focus`);

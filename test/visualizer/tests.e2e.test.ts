@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { makeProject } from "#test/coverage/project";
 import { findChromium, launchChromium, type TestBrowser } from "#test/support/chromium";
 import { faultsOf } from "./faults.ts";
@@ -68,6 +68,24 @@ describe.skipIf(findChromium() === undefined)("quorate coverage --report recordi
     expect(await page.locator("[data-step]").innerText()).not.toBe("step 0 of 0");
     await page.getByText(/^Not covered: 4$/).click();
     await page.getByText("transition forgotten --remember--> planning").waitFor();
+  });
+
+  it("names the guard that refuses a step", async () => {
+    const gate = `import { createMachine } from "xstate";
+      const isPaid = ({ event }) => event.cents >= 50;
+      export const gate = createMachine({ initial: "shut", states: { shut: { on: { push: { guard: isPaid, target: "open" } } }, open: {} } });`;
+    writeFileSync(join(directory, "gate.mjs"), gate);
+    const args = [command, "coverage", "gate.mjs", "--report", "recording"];
+    writeFileSync(join(directory, "gate.ndjson"), execFileSync(process.execPath, args, { cwd: directory }));
+    const { child, url } = startInspect(["--recording", join(directory, "gate.ndjson")]);
+    onTestFinished(() => void child.kill("SIGTERM"));
+    const page = await open("light");
+    await page.goto(await url);
+    await page
+      .getByRole("button", { name: /isPaid|refus|stays/ })
+      .first()
+      .click();
+    await page.getByText("refused by [isPaid]").first().waitFor();
   });
 
   it("plays a test step by step, by the keys and by the mouse", async () => {

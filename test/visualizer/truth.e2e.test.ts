@@ -135,8 +135,8 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await button("Close the transcript").press("Enter");
     await page.locator("body :focus").waitFor();
     await open("/p/n1?view=chart");
-    await see(/^tree([\da-f]{8})\1\1$/, '[data-fact="tree"]');
-    await see(/\d ms/, '[data-fact="lease"]');
+    await see(/^tree([\da-f]{6})\1\1$/, '[data-fact="tree"]');
+    await see(/held/, '[data-fact="lease"]');
     await checkLaptops("facts");
     await open("?view=chart&machine=exchange");
     await see(/The last repair, of n\d at .*, fetched 202 keys/);

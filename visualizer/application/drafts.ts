@@ -1,17 +1,22 @@
 /** Decides which event a typed payload makes, and to which click it belongs. */
 import type { Json } from "#protocol/trace";
+import { bigintMark } from "./plain-text.ts";
 import { matchesDescriptor } from "./step-outcome.ts";
 
 export type TypedEvent = { readonly type: string } & Readonly<Record<string, Json>>;
 
+const textOrBigint = /"(?:[^"\\]|\\.)*"|-?\d+n/g;
+const marked = (token: string): string => (token.startsWith('"') ? token : `"${bigintMark(token.slice(0, -1))}"`);
+
 /**
+ * The text is JSON, with bigints such as `5n`.
  * @param descriptor the chosen event. For a wildcard such as `mouse.*`, the payload names the type.
  * @returns the event, or why the text makes none.
  */
 export function typedEvent(descriptor: string, text: string): TypedEvent | string {
   let payload: unknown;
   try {
-    payload = JSON.parse(text.trim() || "{}");
+    payload = JSON.parse(text.trim().replace(textOrBigint, marked) || "{}");
   } catch {
     payload = null;
   }

@@ -3,7 +3,7 @@
  * nodes. A browser cannot detect a proxy, so there it is read like an object.
  */
 import type { Json } from "#protocol/trace";
-import { undefinedMark } from "./plain-text.ts";
+import { bigintMark, undefinedMark } from "./plain-text.ts";
 
 const inBrowser = {
   isProxy: (_value: unknown): boolean => false,
@@ -47,7 +47,7 @@ export function scalar(value: unknown): Json {
     case "boolean":
       return value;
     case "bigint":
-      return `${value}n`;
+      return bigintMark(String(value));
     case "symbol":
       return value.toString();
     case "function":

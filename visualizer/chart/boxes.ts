@@ -25,19 +25,28 @@ const maxNameLength = 100;
 const columns = 30;
 const maxJoinedLength = 20;
 
+interface SharedWay {
+  readonly to: string;
+  readonly transition: ChartTransition;
+}
+
 type Standing = Pick<Box, "depth" | "isRegion" | "children">;
 
-/** @param own its transitions that lead to no other box. */
+/**
+ * @param own its transitions that lead to no other box.
+ * @param shared its ways to other boxes whose arrow starts elsewhere.
+ */
 export function measureBox(
   state: ChartState,
   standing: Standing,
   own: readonly ChartTransition[],
   view: ChartView,
+  shared: readonly SharedWay[] = [],
 ): Box {
   const label = signedName(state, formatName(state.label));
   const labelX = standing.children === "none" ? padding : 30;
   const notes = view.hasLabels ? noteLines(state, view) : [];
-  const lines = stacked([...notes, ...ownLines(own, view)], padding, titleRow + 8);
+  const lines = stacked([...notes, ...ownLines(own, view), ...sharedLines(shared, view)], padding, titleRow + 8);
   const beside = view.hasTokens && standing.depth === 0 ? seats * seatStep + 8 : padding;
   const head = {
     width: Math.max(72, labelX + titleLength(label) + beside, widthOf(lines) + 2 * padding),
@@ -178,6 +187,25 @@ function ownLines(own: readonly ChartTransition[], view: ChartView): TextLine[] 
   return [...listLines(shown.filter(isListed), view.hasTokens ? columns : 0), ...marked];
 }
 
+/** Writes `CLOSE → menu` for each target. The label of the arrow has the guards and actions. */
+function sharedLines(shared: readonly SharedWay[], view: ChartView): TextLine[] {
+  return Array.from(
+    grouped(shared, ({ to }) => to),
+    ([to, same]) => {
+      const transitions = same.map(({ transition }) => transition);
+      const events = [...new Set(reduced(transitions, view).map(({ label }) => label))].join(", ");
+      const spans: Span[] = [
+        { text: events === "" ? "" : `${formatName(events)} `, tone: "event" },
+        { text: `→ ${formatName(to.slice(to.lastIndexOf(".") + 1))}`, tone: "muted" },
+      ];
+      return textLine(
+        spans,
+        transitions.map(({ id }) => id),
+      );
+    },
+  );
+}
+
 /** Writes events as a list, separated by commas while a line has room. `↑` marks an event that re-enters an enclosing state. */
 function listLines(own: readonly ChartTransition[], maxColumns: number): TextLine[] {
   const byText = grouped(own, ({ label, source, targets }) => {
@@ -198,7 +226,7 @@ function listLines(own: readonly ChartTransition[], maxColumns: number): TextLin
 /** `event [guard] / actions`, each part on lines of its own when they are long together. */
 function eventLines(same: readonly [ChartTransition, ...ChartTransition[]]): TextLine[] {
   const [{ label, guard, actions, ignored, description }] = same;
-  const ids = same.map(({ id }) => id);
+  const ids = same.map(({ id }) => id).filter(Boolean);
   const part = (text: string, tone: Span["tone"]): Span[] =>
     breakWords(visibleText(text), columns, maxLines).map((line) => ({ text: ` ${line}`, tone }));
   const spans: Span[] = [

@@ -66,6 +66,8 @@ export interface ChartDefinition {
 
 /** Marks a deep history state. It is a tag, because released inspectors refuse a state with a further field. */
 const deepTag = "deep history";
+/** Begins a tag with a default target of a history state, for the same reason. */
+const defaultTag = "default target ";
 /** Separates the root's description from its actions and actors, because released inspectors refuse a further field. */
 const behaviourMark = "\n\f";
 
@@ -126,7 +128,17 @@ export function signedName({ type, tags }: ChartState, name: string): string {
 
 /** Returns the tags that the machine's author has given a state. */
 export function ownTagsOf({ type, tags }: ChartState): readonly string[] {
-  return type === "history" ? tags.filter((tag) => tag !== deepTag) : tags;
+  return type === "history" ? tags.filter((tag) => tag !== deepTag && !tag.startsWith(defaultTag)) : tags;
+}
+
+/** Returns the arrows from history states to their default targets. They are no transitions, and so have no id. */
+export function historyDefaultsOf({ states }: ChartDefinition): ChartTransition[] {
+  return states.flatMap(({ path, type, tags }): ChartTransition[] => {
+    const targets = tags.flatMap((tag) => (tag.startsWith(defaultTag) ? tag.slice(defaultTag.length) : []));
+    if (type !== "history" || targets.length === 0) return [];
+    const rest = { id: "", eventType: "", guard: "", description: "", actions: [], reenter: false, ignored: false };
+    return [{ ...rest, source: path, targets, label: "default", kind: "go" }];
+  });
 }
 
 /** Returns what a state does, in UML's notation: one text each for its entry actions, exit actions and actors. */
@@ -179,13 +191,31 @@ function readState(node: AnyStateNode): ChartState {
     type: node.type,
     initial: parent?.type === "compound" && parent.initial.target?.[0] === node,
     children: childrenOf(node).map(pathOf),
-    tags: [...node.tags, ...(node.history === "deep" ? [deepTag] : [])],
+    tags: [
+      ...node.tags,
+      ...(node.history === "deep" ? [deepTag] : []),
+      ...defaultTargetsOf(node).map((path) => defaultTag + path),
+    ],
     // The configuration lacks the actions that XState adds for delays.
     entry: [...actionNames(node.config.entry), ...actionNames(initialActions).map((name) => `${name} (initial)`)],
     exit: actionNames(node.config.exit),
     invokes: node.invoke.map((invoked) => nameOf(invoked.src).replace(/^xstate\.invoke\..*/s, "") || "inline actor"),
     description: node.description ?? metaText(node.meta, "description"),
   };
+}
+
+/** XState resolves the target of a history state from its parent, when the state is first entered without a history. */
+function defaultTargetsOf({ type, config, parent, machine }: AnyStateNode): string[] {
+  if (type !== "history" || parent === undefined) return [];
+  return [config.target ?? []].flat().flatMap((target: unknown) => {
+    if (typeof target !== "string") return [];
+    if (!target.startsWith("#")) return [...parent.path, target].join(".");
+    try {
+      return pathOf(machine.getStateNodeById(target));
+    } catch {
+      return [];
+    }
+  });
 }
 
 function readTransition(

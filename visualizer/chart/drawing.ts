@@ -110,6 +110,8 @@ export interface Edge {
   readonly transitions: readonly string[];
   readonly points: readonly Point[];
   readonly label: Rectangle & { readonly lines: readonly TextLine[] };
+  /** What makes a node take this arrow, in an overview of usual ways. The page finds a place for it. */
+  readonly words?: string | undefined;
   readonly title: string;
 }
 

@@ -12,7 +12,7 @@ import { membersViewOf } from "./levels.ts";
 import { overviewOf, wholeView } from "./parts.ts";
 
 /** To be raised with every change of measures or options: drawings that were kept are made anew then. */
-const layoutVersion = 15;
+const layoutVersion = 16;
 
 const hashes = new WeakMap<ChartDefinition, string>();
 

@@ -4,6 +4,7 @@ import {
   behaviourOf,
   type ChartDefinition,
   type ChartTransition,
+  historyDefaultsOf,
   rootBehaviourOf,
   signedName,
   transitionText,
@@ -45,6 +46,8 @@ export function chartMermaid(
   const arrows = worded(definition, Infinity).flatMap((one) =>
     arrowsOf({ ...one, guard: one.shownGuard ?? "", description: hasDescriptions ? one.description : "" }, definition),
   );
+  for (const one of historyDefaultsOf(definition))
+    if (one.targets.every((path) => byPath.has(path))) arrows.push(...arrowsOf(one, definition));
   // Mermaid 10 and 11 draw only the last of several loops on one state, so arrows with the same ends share a label.
   const joined = Array.from(grouped(arrows, ({ from, to }) => JSON.stringify([from, to])).values(), (same): Arrow => ({
     ...same[0],

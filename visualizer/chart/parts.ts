@@ -8,9 +8,16 @@ import {
   measureRootChip,
   measureSourcesChip,
 } from "./boxes.ts";
-import { type ChartDefinition, type ChartTransition, rootBehaviourOf, transitionText } from "./definition.ts";
+import {
+  type ChartDefinition,
+  type ChartTransition,
+  historyDefaultsOf,
+  rootBehaviourOf,
+  transitionText,
+} from "./definition.ts";
 import type { Box, ChartView, Chip, Drawing, Edge, Rectangle, Size } from "./drawing.ts";
 import { moved } from "./geometry.ts";
+import { usualWaysOf } from "./usual-ways.ts";
 import { outcomeOf, worded } from "./wording.ts";
 
 export interface ChartPart {
@@ -57,12 +64,46 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     const outer = boxOf.get(parent) ?? "";
     boxOf.set(path, collapsed.has(outer) ? outer : path);
   }
-  const ways = worded(definition).flatMap((transition) => waysOf(transition, boxOf));
+  const defaults = historyDefaultsOf(definition).filter(({ targets }) => targets.every((one) => boxOf.has(one)));
+  const ways = [...worded(definition), ...defaults].flatMap((transition) => waysOf(transition, boxOf));
   const staying = grouped(
     ways.filter(({ from, to, transition }) => isWithin(from, to) && transition.source === from),
     ({ from }) => from,
   );
   const ownOf = (path: string): ChartTransition[] => staying.get(path)?.map(({ transition }) => transition) ?? [];
+
+  const states = new Map(definition.states.map((state) => [state.path, state]));
+  const hasEvents = view.hasLabels || view.hasEventNames === true;
+  // Without events, the root's arrows are left out, unless their target would then look unreachable.
+  const isEntered = (path: string): boolean =>
+    states.get(path)?.initial === true ||
+    ways.some(({ from, to }) => from !== "" && isWithin(to, path) && !isWithin(from, path));
+  const leaving = ways.filter(({ from, to }) => !isWithin(from, to) && (hasEvents || from !== "" || !isEntered(to)));
+  const isOverview = view.hasTokens && !hasEvents && [...boxOf.values()].every((path) => !states.get(path)?.parent);
+  const usual = isOverview ? usualWaysOf(definition) : undefined;
+  const arrows = [...grouped(leaving, ({ from, to }) => `${from || "*"}->${to}`)].filter(
+    ([id]) => usual === undefined || id in usual,
+  );
+  const likeness = ([id, same]: (typeof arrows)[number]): string => {
+    const [{ from, to }] = same;
+    if (view.hasTokens || isWithin(to, from)) return id;
+    // The failures of different actors count as one event.
+    const texts = same.map(({ transition: one }) =>
+      transitionText({ ...one, label: outcomeOf(one.eventType) ?? one.label }),
+    );
+    const descriptions = view.hasDescriptions === true && same.map(({ transition }) => transition.description);
+    return JSON.stringify([states.get(from)?.parent, to, texts, descriptions]);
+  };
+  const alike = grouped(arrows, likeness);
+  const sharingOf = (arrow: (typeof arrows)[number]): typeof arrows => {
+    const equals = alike.get(likeness(arrow)) ?? [];
+    return equals.length >= minSharing ? equals : [arrow];
+  };
+  // A shared arrow does not start at its states, so each of them names it.
+  const sharedWays = grouped(
+    arrows.filter((arrow) => sharingOf(arrow).length > 1).flatMap(([, same]) => same),
+    ({ from }) => from,
+  );
 
   const root = addPart("", null, null);
   const parts = new Map([["", root]]);
@@ -72,34 +113,17 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
     const { depth, type } = (parent.shape as Box | null) ?? { depth: -1, type: definition.type };
     const children = state.children.length === 0 ? "none" : collapsed.has(state.path) ? "collapsed" : "shown";
     const box = measureBox(
-      state,
+      // The peer's state is named after the chart that it starts.
+      usual !== undefined && state.path === "exchange" ? { ...state, label: "runs exchange" } : state,
       { depth: depth + 1, isRegion: type === "parallel" && state.type !== "history", children },
       ownOf(state.path),
       view,
+      sharedWays.get(state.path),
     );
     parts.set(state.path, addPart(state.path, box, parent));
   }
-  const hasEvents = view.hasLabels || view.hasEventNames === true;
-  // Without events, the root's arrows are left out, unless their target would then look unreachable.
-  const isEntered = (path: string): boolean =>
-    (parts.get(path)?.shape as Box | undefined)?.initial === true ||
-    ways.some(({ from, to }) => from !== "" && isWithin(to, path) && !isWithin(from, path));
-  const leaving = ways.filter(({ from, to }) => !isWithin(from, to) && (hasEvents || from !== "" || !isEntered(to)));
-  const arrows = [...grouped(leaving, ({ from, to }) => `${from || "*"}->${to}`)];
-  const likeness = ([id, same]: (typeof arrows)[number]): string => {
-    const [{ from, to }] = same;
-    if (view.hasTokens || isWithin(to, from)) return id;
-    // The failures of different actors count as one event.
-    const texts = same.map(({ transition: one }) =>
-      transitionText({ ...one, label: outcomeOf(one.eventType) ?? one.label }),
-    );
-    const descriptions = view.hasDescriptions === true && same.map(({ transition }) => transition.description);
-    return JSON.stringify([parts.get(from)?.parent?.id, to, texts, descriptions]);
-  };
-  const alike = grouped(arrows, likeness);
   for (const arrow of arrows) {
-    const equals = alike.get(likeness(arrow)) ?? [arrow];
-    const sharing = equals.length >= minSharing ? equals : [arrow];
+    const sharing = sharingOf(arrow);
     const [id, [way]] = arrow;
     const from = parts.get(way.from);
     const to = parts.get(way.to);
@@ -116,8 +140,9 @@ export function partsOf(definition: ChartDefinition, view: ChartView): ChartPart
       target: to.id,
       points: [],
       kind,
-      transitions: transitions.map((transition) => transition.id),
+      transitions: transitions.map((transition) => transition.id).filter(Boolean),
       ...(shared !== null && { merged: sharing.slice(1).map(([other]) => other) }),
+      ...(usual !== undefined && { words: usual[id] }),
       label: measureLabel(transitions, view),
       title: transitions.map(describe).join("\n"),
     });

@@ -38,15 +38,16 @@ export function factRows(
     const fact = told ?? (context["fact"] as Partial<PeerFact> | undefined);
     const views = told?.views ?? viewsOf([context]);
     const leaseState = placeOf(actors.get(`lease:${nameOf(actor)}`)?.at ?? []) || undefined;
+    const hasLease = leaseMs === undefined ? leaseState && ["held", "carried"].includes(leaseState) : leaseMs > 0;
     return {
       epoch: fact?.epoch?.toString(),
       sequence: fact?.seq?.toString(),
       leader: fact && (fact.leader || "none"),
       views: viewsText(views) || undefined,
       pending: told && (viewsText(told.pending) || "none"),
-      lease: leaseMs === undefined ? leaseState : leaseMs > 0 ? `${leaseMs} ms` : "none",
+      lease: hasLease === undefined ? undefined : hasLease ? "held" : "none",
       trusted: peer && (context["trusted"] === true ? "yes" : "no"),
-      tree: treeRoot?.slice(0, 8),
+      tree: treeRoot?.slice(0, 6),
     };
   });
   return factTerms.map((term) => {

@@ -73,10 +73,6 @@ function Side({ children }: { readonly children: ComponentChildren }) {
   return <div class="side">{stage.value >= 2 && children}</div>;
 }
 
-/** These views show the history, so their buttons stand beside the timeline. */
-const historyViews: readonly PageView[] = ["log", "sequence", "why"];
-const tabs = views.filter((view) => !historyViews.includes(view));
-
 export function App() {
   if (tests.value !== null) return <TestsApp />;
   if (isWorkbench.value) return <WorkbenchApp />;
@@ -85,7 +81,7 @@ export function App() {
     <>
       <header class="top">
         <Title />
-        <Views label="Views" look="views" names={isCluster ? tabs : ["chart", "sequence"]} />
+        <Views names={isCluster ? views : ["chart", "sequence"]} />
         <span class="grow" />
         {isCluster && <Nodes />}
         <Tools hasRecording />
@@ -102,7 +98,7 @@ export function App() {
         </main>
       )}
       <Later at={lastStage} space="timeline">
-        <Timeline>{isCluster && <Views label="History" look="joined" names={historyViews} />}</Timeline>
+        <Timeline />
       </Later>
     </>
   );
@@ -112,10 +108,10 @@ function hasButtons(): boolean {
   return route.value.view === "cluster" && hello.value.commands.includes("sample.keys");
 }
 
-function Views({ names, label, look }: Readonly<{ names: readonly PageView[]; label: string; look: string }>) {
+function Views({ names }: { readonly names: readonly PageView[] }) {
   const current = !isProgram.value || names.includes(route.value.view) ? route.value.view : names[0];
   return (
-    <nav class={look} aria-label={label}>
+    <nav class="views" aria-label="Views">
       {names.map((view) => (
         <button
           key={view}
@@ -257,7 +253,6 @@ function viewOf(view: PageView): ComponentChildren {
             <Transcript />
             <EpisodeList />
             <GridPane />
-            <LogPane />
           </Side>
         </>
       );

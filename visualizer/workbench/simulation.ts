@@ -108,12 +108,10 @@ export class Simulation {
   }
 
   get blocked(): BlockedStep[] {
-    return this.#steps
-      .slice(this.path.length)
-      .map((move, at) => ({
-        label: move.label ?? (baseOf(move) || move.kind),
-        problem: at === 0 ? this.#problem : "",
-      }));
+    return this.#steps.slice(this.path.length).map((move, at) => ({
+      label: move.label ?? (baseOf(move) || move.kind),
+      problem: at === 0 ? this.#problem : "",
+    }));
   }
 
   get saved(): SavedSimulation {

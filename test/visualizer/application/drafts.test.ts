@@ -2,6 +2,8 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { afterClick, type Draft, noDraft, typedEvent } from "#visualizer/application/drafts";
+import { PlainReader } from "#visualizer/application/plain-data";
+import { plainText, withBigint } from "#visualizer/application/plain-text";
 import { emptyForm, withChosenKey, withRead, withTypedKey, withVersion } from "#visualizer/cluster/key-form";
 
 it("a typed payload goes with the clicked event, whatever was refused or taken before", () => {
@@ -51,4 +53,16 @@ it("the form of keys never has the version of another key, or a value that was s
     }),
   );
   expect(withTypedKey({ ...emptyForm, value: "typed first" }, "k").value).toBe("typed first");
+});
+
+it("a bigint is shown as one, and is one again when its text is sent", () => {
+  fc.assert(
+    fc.property(fc.bigInt(), (n) => {
+      const payload = { n, text: `${n}n` };
+      const text = plainText(new PlainReader(() => 0).read(payload));
+      expect(text).toBe(`{"n":${n}n,"text":"${n}n"}`);
+      const sent = JSON.stringify(typedEvent("ADD", text));
+      expect(JSON.parse(sent, (_, value: unknown) => withBigint(value))).toEqual({ type: "ADD", ...payload });
+    }),
+  );
 });

@@ -24,9 +24,9 @@ it("marks what differs, takes the trace for a node that was not surveyed, and sa
     epoch: "3|3|3|?",
     sequence: "7|7|≠5|?",
     pending: "none|none|?|?",
-    lease: "900 ms|none|?|?",
+    lease: "held|none|?|?",
     trusted: "yes|yes|≠no|?",
-    tree: "≠aaaaaaaa|≠bbbbbbbb|?|?",
+    tree: "≠aaaaaa|≠bbbbbb|?|?",
   });
 });
 

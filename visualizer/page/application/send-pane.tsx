@@ -1,9 +1,9 @@
 /** The buttons that send events to an application's actor. */
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import type { TraceRecord } from "#protocol/trace";
+import type { Json, TraceRecord } from "#protocol/trace";
 import { afterClick, noDraft, typedEvent } from "../../application/drafts.ts";
-import { undefinedMark } from "../../application/plain-text.ts";
+import { plainText, undefinedMark } from "../../application/plain-text.ts";
 import { annotationOf, payloadOf } from "../../application/step-outcome.ts";
 import { describe, grouped } from "../../chart/boxes.ts";
 import { isWithin } from "../../chart/parts.ts";
@@ -59,7 +59,7 @@ function lastPayload(type: string, ids: readonly string[]): string | undefined {
   const text = JSON.stringify(payloadOf(entry.record.data), (_, value: unknown) =>
     value === undefinedMark ? undefined : value,
   );
-  return text === "{}" ? "" : text;
+  return text === "{}" ? "" : plainText(JSON.parse(text) as Json);
 }
 
 function useDraft(actor: string) {

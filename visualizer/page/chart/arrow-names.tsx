@@ -6,7 +6,7 @@ import { shorten } from "../../chart/text.ts";
 import { worded } from "../../chart/wording.ts";
 import { along } from "../picture/seating.ts";
 import { replayed } from "../replay/replay.ts";
-import { chart, hasTokens, lastTaken } from "../state/selection.ts";
+import { chart, lastTaken } from "../state/selection.ts";
 import { scale } from "./camera.ts";
 
 /** The id of the arrow under the pointer. */
@@ -15,55 +15,19 @@ export const hoveredArrow = signal<string | null>(null);
 const maxLetters = 48;
 const letterWidth = 7.3;
 
-/** The arrows that an ordinary run takes in a machine's overview, by their ids, with what makes a node take them. */
-const ordinaryWords: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  peer: {
-    "following->probe": "no heartbeat",
-    "probe->election": "no leader",
-    "election->prepare": "timeout",
-    "election->prefollow": "votes",
-    "prepare->prelead": "majority",
-    "prefollow->following": "new epoch",
-    "prelead->leading": "accepted",
-  },
-  exchange: {
-    "asking->verifying": "allowed",
-    "verifying->choosing": "intact",
-    "choosing->comparing": "next peer",
-    "comparing->pulling": "keys differ",
-    "pulling->comparing": "stored",
-    "comparing->choosing": "equal",
-    "choosing->complete": "no peer left",
-  },
-  manager: {
-    "loading->disabled": "empty disk",
-    "loading->enabled": "restart",
-    "loading->forming": "first start",
-    "forming->enabled": "formed",
-    "disabled->joining": "join",
-    "joining->enabled": "admitted",
-    "enabled->leaving": "removal",
-    "leaving->removed": "peers moved",
-  },
-};
 const wordLetterWidth = 6.2;
 
-/** Returns the words of an arrow that has no label, if an ordinary run takes it. */
-export function wordsOf({ id, label }: Edge): string | undefined {
-  return label.width === 0 && hasTokens.peek() ? ordinaryWords[chart.peek()?.name ?? ""]?.[id] : undefined;
-}
-
-/** Labels the arrows of an ordinary run in a drawing that has no labels. */
+/** Labels the arrows of an overview of usual ways. */
 export function ArrowWords({ drawing }: { readonly drawing: Drawing }) {
   const taken = replayed.value === null ? [] : lastTaken.value;
   const side = 10 / scale.value;
-  const heads = drawing.edges.filter(wordsOf).map(({ points }) => points.at(-1)!);
+  const heads = drawing.edges.filter(({ words }) => words).map(({ points }) => points.at(-1)!);
   const obstacles = [
     ...leavesOf(drawing),
     ...heads.map(({ x, y }) => ({ x: x - side / 2, y: y - side, width: side, height: 2 * side })),
   ];
   return drawing.edges.map((edge) => {
-    const text = wordsOf(edge);
+    const text = edge.words;
     if (text === undefined) return null;
     const halfWidth = (text.length * wordLetterWidth) / scale.value / 2;
     const halfHeight = 6 / scale.value;

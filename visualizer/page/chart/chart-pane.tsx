@@ -39,6 +39,7 @@ import { request } from "../workbench/workbench-requests.ts";
 import { childMachines, hasParent, openMachine } from "./child-machines.ts";
 import { Narration, PlayerBar } from "../replay/player.tsx";
 import { replayed, takeReplayKey, transcribed } from "../replay/replay.ts";
+import { NodePane, openedNode } from "../picture/node-pane.tsx";
 import { NodePicture } from "../picture/node-picture.tsx";
 import { Transcript } from "../replay/transcript.tsx";
 import { Branches } from "../cluster/peer-facts.tsx";
@@ -80,10 +81,12 @@ export function ChartPane() {
   const picture = drawn.value;
   if (current === null) return <section class="pane chart-pane" aria-label="Statechart" />;
   const episode = replayed.value;
+  const node = isFirstScreen() && episode === null ? openedNode.value : "";
   const viewport = (
     <div key="stage" class="stage">
       {isFirstScreen() && <NodePicture />}
-      {episode?.kind !== "put" && (
+      {node !== "" && <NodePane node={node} />}
+      {episode?.kind !== "put" && node === "" && (
         <Viewport>{picture !== null && <Chart key={picture.place} drawing={picture.drawing} />}</Viewport>
       )}
       {hasTranscript && <Transcript />}
@@ -108,8 +111,7 @@ export function ChartPane() {
     <section class="pane chart-pane" aria-label="Statechart" data-layout={picture?.layout}>
       <div class="toolbar">
         <Subject chart={current} />
-        {isFirstScreen() && <ChartSwitch />}
-        <Tools chart={current} />
+        {isFirstScreen() ? <ChartSwitch /> : <Tools chart={current} />}
       </div>
       {viewport}
       {isTableShown.value && <ChartTable chart={current} />}
@@ -130,6 +132,7 @@ export function ChartPane() {
           />
         )}
         {isHeatShown.value && countsFile.value !== "" && <HeatSource />}
+        {isFirstScreen() && <Tools chart={current} />}
       </div>
     </section>
   );
@@ -227,7 +230,7 @@ function Tools({ chart: { definition } }: { readonly chart: MachineChart }) {
       <div class="joined" role="group" aria-label="What is drawn">
         <button
           type="button"
-          title="Top-level states, without events"
+          title="Top-level states. A cluster's charts show only their usual ways."
           aria-pressed={JSON.stringify(view.value) === JSON.stringify(overviewOf(definition, hasTokens.value))}
           onClick={() => chooseView(overviewOf(definition, hasTokens.value))}
         >

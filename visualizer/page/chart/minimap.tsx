@@ -1,8 +1,9 @@
 /** A small picture of the whole chart that marks the visible part. Pressing or dragging in it moves the camera there. */
 import { useRef } from "preact/hooks";
 import type { Drawing } from "../../chart/drawing.ts";
+import { overlap } from "../../chart/geometry.ts";
 import { isWithin } from "../../chart/parts.ts";
-import { isFollowing, offset, panBy, scale } from "./camera.ts";
+import { offset, panBy, scale } from "./camera.ts";
 import { memo } from "../widgets/memo.ts";
 import { places } from "../state/selection.ts";
 import { frame } from "./frame.ts";
@@ -15,33 +16,34 @@ export function Minimap({ drawing }: { readonly drawing: Drawing }) {
   const { width, height } = frame.value;
   const zoom = scale.value;
   const { x, y } = offset.value;
-  const isLeft = useRef(false);
+  const place = useRef("");
+  const map = useRef<SVGSVGElement>(null);
   if (drawing.width * zoom <= width + 2 && drawing.height * zoom <= height + 2) return null;
   const factor = Math.min(Math.min(maxSize.width, width / 4) / drawing.width, maxSize.height / drawing.height);
-  const coversFrom = (left: number): boolean =>
-    activeIn(drawing).some(
-      (box) =>
-        (box.y + box.height) * zoom + y > height - inset - drawing.height * factor &&
-        (box.x + box.width) * zoom + x > left &&
-        box.x * zoom + x < left + drawing.width * factor,
-    );
-  // The map gives way to an active state, but stays in its corner while a person moves the camera.
-  if (isFollowing.value) isLeft.current = coversFrom(width - inset - drawing.width * factor) && !coversFrom(inset);
+  const size = { width: drawing.width * factor, height: drawing.height * factor };
+  const isFree = (corner: string): boolean => {
+    const left = corner.includes("left") ? inset : width - inset - size.width;
+    const top = corner.includes("upper") ? inset : height - inset - size.height;
+    const area = { x: (left - x) / zoom, y: (top - y) / zoom, width: size.width / zoom, height: size.height / zoom };
+    return !drawing.boxes.some((box) => overlap(area, { ...box, ...(box.children === "shown" && box.head) }));
+  };
+  // The map takes a corner without a state, or else shrinks. It stays as it is while a person points at it.
+  if (!map.current?.matches(":hover")) place.current = ["", "left", "upper", "upper left"].find(isFree) ?? "small";
   const centre = (event: PointerEvent): void => {
     event.stopPropagation();
     if (event.buttons !== 1) return;
-    const map = event.currentTarget as Element;
-    map.setPointerCapture(event.pointerId);
-    const { left, top } = map.getBoundingClientRect();
-    const pointX = (event.clientX - left) / factor;
-    const pointY = (event.clientY - top) / factor;
+    const element = event.currentTarget as Element;
+    element.setPointerCapture(event.pointerId);
+    const shown = element.getBoundingClientRect();
+    const pointX = ((event.clientX - shown.left) * drawing.width) / shown.width;
+    const pointY = ((event.clientY - shown.top) * drawing.height) / shown.height;
     panBy(width / 2 - pointX * zoom - offset.peek().x, height / 2 - pointY * zoom - offset.peek().y);
   };
   return (
     <svg
-      class={isLeft.current ? "minimap left" : "minimap"}
-      width={drawing.width * factor}
-      height={drawing.height * factor}
+      class={`minimap ${place.current}`}
+      ref={map}
+      {...size}
       viewBox={`0 0 ${drawing.width} ${drawing.height}`}
       role="img"
       aria-label="Minimap"

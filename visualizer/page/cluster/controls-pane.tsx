@@ -8,6 +8,7 @@ import { command } from "../state/connection.ts";
 import { hello, isCutOff, isLive, knowledge, nodeCondition, presentFaults } from "../state/model.ts";
 import { nodeNames } from "../state/members.ts";
 import { chosenEnsemble, ensembles } from "../state/selection.ts";
+import { notDoneText } from "../replay/experiments.ts";
 import { colourOf } from "../widgets/palette.ts";
 import { go } from "../state/route.ts";
 import { Choice } from "../widgets/widgets.tsx";
@@ -31,7 +32,7 @@ async function run(name: string, args: Readonly<Record<string, Json>>, what: str
   busy.value = "";
   feedback.value = outcome.ok
     ? { ok: true, text: `Done: ${what}.` }
-    : { ok: false, text: `Not done: ${outcome.message}.` };
+    : { ok: false, text: notDoneText(outcome.message) };
 }
 
 export function ControlsPane() {

@@ -20,7 +20,7 @@ import { EnsembleName, Term } from "../widgets/tooltip.tsx";
 
 /** The minimum widths of the columns, in pixels. If they do not fit, the grid scrolls. */
 const headWidth = 80;
-const cellWidth = 88;
+const cellWidth = 78;
 const denseCellWidth = 24;
 /** With more nodes or ensembles, a cell is one sign, and the ensembles with a problem come first. */
 const maxRoomy = { nodes: 3, ensembles: 12 };
@@ -101,6 +101,7 @@ export function GridPane() {
                     title={leaderless.has(row) ? `${titleOf(row)} has no leader` : row}
                   >
                     <EnsembleName name={titleOf(row)} />
+                    {row === "peer root" && <span class="cell-facts">internal: lists the nodes</span>}
                   </th>
                   {names.map((name) => (
                     <td key={name}>
@@ -261,7 +262,9 @@ function Cell({
     const own = membersIn(row);
     const state = nodes.value.get(node)?.state;
     const isGone = own.length === 0 ? state === "gone" : own.includes(node) && state !== "live";
-    const [gone, none] = isDense.value ? ["×", ""] : [condition === "paused" ? condition : "gone", "none"];
+    const [gone, none] = isDense.value
+      ? ["×", ""]
+      : [["paused", "dead"].includes(condition) ? condition : "gone", "none"];
     return (
       <span class={isGone ? "cell absent gone" : "cell absent"} data-cell={`${row} ${node}`}>
         {isGone ? gone : none}

@@ -66,7 +66,7 @@ export function PeerList() {
           </tbody>
         </table>
       )}
-      {hasFacts ? <PeerFacts ensemble={group.value} /> : <Members actors={rows} />}
+      {hasFacts ? <PeerFacts ensemble={group.value} chosen={node} /> : <Members actors={rows} />}
       {chosen && <Branches {...chosen} />}
       <Size />
     </section>

@@ -1,7 +1,6 @@
 /** The timeline selects the shown moment, which is live or in the past. It has a scrubber, step buttons and marks. */
 import { reads } from "../state/reads.ts";
 import { computed } from "@preact/signals";
-import type { ComponentChildren } from "preact";
 import type { TimelineMark } from "../../history/stream.ts";
 import {
   cursor,
@@ -45,7 +44,7 @@ const shownMarks = computed(() => {
   return own.toSorted((a, b) => rank[a.kind] - rank[b.kind] || b.serial - a.serial).slice(0, maxShown);
 });
 
-export function Timeline({ children }: { readonly children: ComponentChildren }) {
+export function Timeline() {
   const { from, to } = bounds.value;
   const at = cursor.value ?? to;
   const violations = marks.value.filter(({ kind }) => kind === "violation");
@@ -107,7 +106,6 @@ export function Timeline({ children }: { readonly children: ComponentChildren })
       </div>
       <TrackEnd time={bounds.value.toTime} />
       <MarkList list={shownMarks.value} />
-      {children}
     </section>
   );
 }

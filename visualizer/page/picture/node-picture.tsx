@@ -9,12 +9,11 @@ import { theClient } from "../../cluster/traffic.ts";
 import type { Tally } from "../../episodes/tally.ts";
 import { flightMs, isHeld, position, replayed } from "../replay/replay.ts";
 import { hello, isLive } from "../state/model.ts";
-import { Menu } from "../widgets/menu.tsx";
 import { colourOf } from "../widgets/palette.ts";
 import { Term, useTip } from "../widgets/tooltip.tsx";
 import { cast, type CastNode, type Flight } from "./cast.ts";
 import { lastCall, LiveTraffic } from "./live-traffic.tsx";
-import { NodeFaults } from "./node-faults.tsx";
+import { openedNode } from "./node-pane.tsx";
 import { along, routeOf, seatingOf } from "./seating.ts";
 
 const placed = ({ x, y }: Point) => ({ left: `${x}px`, top: `${y}px` });
@@ -90,13 +89,7 @@ function Network() {
         )}
       </span>
       {nodes.map((node) => (
-        <Member
-          key={node.name}
-          {...node}
-          seat={seatOf(node.name)}
-          isUpper={isUpper(node.name)}
-          hasFaults={isNow && hello.value.commands.includes("node.cut")}
-        />
+        <Member key={node.name} {...node} seat={seatOf(node.name)} isUpper={isUpper(node.name)} />
       ))}
       {routes.map(({ flight, key, ways }) => (
         <Packet key={key} flight={flight} path={ways[0]!.flight} />
@@ -127,16 +120,14 @@ function Spoke({ hub, seat, node }: Readonly<{ hub: Point; seat: Point; node: Ca
 interface MemberProps extends CastNode {
   readonly seat: Point;
   readonly isUpper: boolean;
-  /** Whether a click offers faults. */
-  readonly hasFaults: boolean;
 }
 
-function Member({ name, condition, state, keys, isActing, hasVoted, seat, isUpper, hasFaults }: MemberProps) {
+function Member({ name, condition, state, keys, isActing, hasVoted, seat, isUpper }: MemberProps) {
   const leads = state === "leading" && isRunning(condition);
   const disc = {
     class: `disc c${colourOf(name)}${isActing ? " acting" : ""}${isRunning(condition) ? "" : " out"}`,
     style: placed(seat),
-    title: hasFaults ? `Faults of ${name}` : name,
+    title: replayed.value === null ? `What ${name} knows` : name,
     "data-seat": name,
     "data-condition": condition,
     "data-leads": leads,
@@ -155,11 +146,10 @@ function Member({ name, condition, state, keys, isActing, hasVoted, seat, isUppe
       </>
     ),
   };
-  if (!hasFaults) return <div {...disc} />;
+  if (replayed.value !== null) return <div {...disc} />;
+  const isOpen = openedNode.value === name;
   return (
-    <Menu name={disc.title} button={disc}>
-      <NodeFaults node={name} condition={condition} />
-    </Menu>
+    <button {...disc} type="button" aria-expanded={isOpen} onClick={() => (openedNode.value = isOpen ? "" : name)} />
   );
 }
 
@@ -200,9 +190,16 @@ function Votes({ voters, of, needed, isMet, what }: Tally) {
           <span key={at} class={`${at < voters.length ? "cast" : ""}${at + 1 === needed ? " needed" : ""}`} />
         ))}
       </p>
-      <p class="hint">
-        a <Term name="quorum" /> {isMet && replayed.value !== null ? "is reached" : `needs ${needed}`}
-      </p>
+      {replayed.value === null ? (
+        <p class="hint put-rule">
+          The leader copies each put to the others, and confirms it once a <Term name="quorum" />
+          {` of ${needed} has it on disk.`}
+        </p>
+      ) : (
+        <p class="hint">
+          a <Term name="quorum" /> {isMet ? "is reached" : `needs ${needed}`}
+        </p>
+      )}
     </div>
   );
 }

@@ -40,6 +40,8 @@ computed(() => JSON.stringify({ ...route.value, machine: null, params: null })).
   () => (newest = awaited.value = null),
 );
 
+export const notDoneText = (message: string): string => `Not done: ${message.replace(/\.$/, "")}.`;
+
 export async function run(experiment: Experiment): Promise<void> {
   const { name, args = {}, done, shows } = experiment;
   const since = lastSerial.value;
@@ -53,7 +55,9 @@ export async function run(experiment: Experiment): Promise<void> {
   const { ok, result, message } = await command(name, args, commandTimeoutMs);
   catchUp();
   running.value = "";
-  feedback.value = { ok, text: ok ? done?.(result) : `Not done: ${message}.` };
+  // A put that the cluster has refused is a result of its command, because it has a replay too.
+  const { code = "ok" } = Object(result) as { readonly code?: string };
+  feedback.value = { ok: ok && code === "ok", text: ok ? done?.(result) : notDoneText(message) };
   if (!ok || shows === undefined || newest !== experiment) return;
   const until = performance.now() + maxWaitMs;
   awaited.value = ({ kind, end: { serial, record } }) =>
@@ -70,7 +74,7 @@ export async function askToWipe(node: string): Promise<void> {
   feedback.value = { ok: true, text: "Checking …" };
   const { ok, message } = await command("node.checkWipe", { node }, commandTimeoutMs);
   running.value = "";
-  feedback.value = { ok, text: ok ? "" : `Not done: ${message}.` };
+  feedback.value = { ok, text: ok ? "" : notDoneText(message) };
   if (ok) doomed.value = node;
 }
 

@@ -192,19 +192,7 @@ function PathPane({ view: { steps, blocked, cursor, input } }: Props) {
           Save as test
         </button>
       </div>
-      {input !== undefined && (
-        <label class="buttons hint">
-          input of the machine
-          <input
-            class="grow"
-            spellcheck={false}
-            value={typed.value ?? input}
-            onInput={(event) => (typed.value = event.currentTarget.value)}
-            onKeyDown={onEnter(restart)}
-          />
-        </label>
-      )}
-      <ol data-list>
+      <ol>
         {rows.map(({ label, outcome, effects }, step) => (
           <li
             key={step}
@@ -222,6 +210,18 @@ function PathPane({ view: { steps, blocked, cursor, input } }: Props) {
               <button type="button" class="remove" aria-label={`Delete step ${step}`} onClick={remove(step, 1)}>
                 ×
               </button>
+            )}
+            {step === 0 && input !== undefined && (
+              <label class="buttons step-seen hint">
+                input of the machine
+                <input
+                  class="grow"
+                  spellcheck={false}
+                  value={typed.value ?? input}
+                  onInput={(event) => (typed.value = event.currentTarget.value)}
+                  onKeyDown={onEnter(restart)}
+                />
+              </label>
             )}
             {effects.length > 0 && <p class="step-seen hint">{`not run: ${effects.join(", ")}`}</p>}
             {step === cursor && later < rows.length && (
