@@ -5,7 +5,6 @@ import type { SaveOptions } from "./save-test.ts";
 import type { SavedSimulation } from "./simulation.ts";
 
 export interface WorkbenchOptions extends SaveOptions {
-  readonly conditions: readonly string[];
   /** The id of the finding of `quorate check` on whose sequence the simulation opens. */
   readonly finding?: string | undefined;
 }

@@ -63,17 +63,25 @@ it("names an endless loop at the top of a file while it runs, and loads the mend
   await when("the machine has started", ({ loadError, steps }) => loadError === "" && steps.length === 1);
 });
 
-it("saves the steps up to the cursor as a test, which passes, and fails after a change of behaviour", async () => {
-  const order = (next: string): string => `export const order = createMachine({ id: "order", initial: "cart", states: {
+it.each([
+  ["order.js", "order.path-1.test.js"],
+  ["typed.ts", "order.path-1.test.mjs"],
+])(
+  "saves the steps of %s up to the cursor for node:test, which notices a change of behaviour",
+  async (file, written) => {
+    const order = (
+      next: string,
+    ): string => `export const order = createMachine({ id: "order", initial: "cart", states: {
     cart: { on: { pay: "paying" } }, paying: { invoke: { src: fromPromise(async () => 1), onDone: "${next}" } },
     paid: { after: { 500: "sent" } }, sent: { on: { again: "cart" } } } });`;
-  save("order.js", order("paid"));
-  const { searched, ask } = await open("order.js");
-  await searched(1);
-  for (const label of ["pay", "paying=done", "advance", "again"]) await ask({ type: "input", label, json: "" });
-  await ask({ type: "go", step: 3 });
-  expect(await ask({ type: "save" })).toMatch(/order\.path-1\.test\.js, up to step 3$/);
-  expect(await node("order.path-1.test.js")).toMatchObject({ code: 0, text: expect.stringMatching(/fail 0\n/) });
-  save("order.js", order("sent"));
-  expect(await node("order.path-1.test.js")).toMatchObject({ code: 1, text: expect.stringContaining("paid") });
-});
+    save(file, order("paid"));
+    const { searched, ask } = await open(file);
+    await searched(1);
+    for (const label of ["pay", "paying=done", "advance", "again"]) await ask({ type: "input", label, json: "" });
+    await ask({ type: "go", step: 3 });
+    expect(await ask({ type: "save" })).toContain(`${written}, up to step 3`);
+    expect(await node(written)).toMatchObject({ code: 0, text: expect.stringMatching(/fail 0\n/) });
+    save(file, order("sent"));
+    expect(await node(written)).toMatchObject({ code: 1, text: expect.stringContaining("paid") });
+  },
+);
