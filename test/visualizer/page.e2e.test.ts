@@ -186,6 +186,7 @@ describe.skipIf(chromium === undefined)(
       n3.send([late]);
       await page.locator('[data-token="n1"][data-at="leading"]').waitFor();
       await page.locator('[data-leader="n1"]').waitFor();
+      await showView(page, "chart");
       await page.locator("[data-log]").nth(5).waitFor();
       const rows = await page.locator("[data-log]").allInnerTexts();
       expect(rows).toHaveLength(6);
@@ -332,6 +333,7 @@ describe.skipIf(chromium === undefined)(
       const page = await openPage();
       elect(nodes[0]!, nodes.slice(1));
       await page.locator('[data-token="n1"][data-at="leading"]').waitFor();
+      await showView(page, "chart");
       await page.locator("[data-log]", { hasText: "election → prepare" }).click();
       await page.locator('[data-token="n1"][data-at="prepare"]').waitFor();
       const then = new URL(page.url()).hash;

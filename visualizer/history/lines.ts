@@ -1,4 +1,5 @@
 /** Decides which entries a pane lists. The server searches all that it holds by it, and a page what has come since. */
+import type { ClientOp } from "#protocol/operations/operations";
 import { isTask } from "../application/task-chart.ts";
 import { type Fates, isOfOwner, isPolling, isRoutine, rowsOf } from "../cluster/sequence.ts";
 import { groupOfRecord, isMove, messageMachine } from "./active-state.ts";
@@ -19,6 +20,24 @@ export const isSequence = ({ lists }: LineQuery): boolean => lists === "messages
 /** Whether a list of moves can have the entry. */
 export const isHeadline = (entry: StreamEntry): boolean => entry.what !== "record" || isMove(entry.record);
 
+const writes: ReadonlySet<unknown> = new Set<ClientOp>([
+  "put",
+  "create",
+  "update",
+  "modify",
+  "delete",
+  "safeDelete",
+  "touch",
+  "guarded",
+  "commit",
+]);
+
+/** Whether the entry is a client's request to change a key. The whole log lists those among its moves. */
+export function isWrite(entry: StreamEntry): boolean {
+  const { machine, event, data } = entry.what === "record" ? entry.record : {};
+  return machine === messageMachine && event === "request" && writes.has(data?.["op"]);
+}
+
 /** Without `fates`, the matcher takes each message that a step has sent for one that needs a row there. */
 export function matcherOf(query: LineQuery, lines: LineText): (entry: StreamEntry, fates?: Fates) => boolean {
   const { filter, lists, chart, owner, hasAllMachines = false, upTo = Infinity } = query;
@@ -35,7 +54,8 @@ export function matcherOf(query: LineQuery, lines: LineText): (entry: StreamEntr
     if (entry.what !== "record")
       return isWhole || (entry.what === "note" && entry.kind !== "lapse" && entry.kind !== "unlisted");
     const { record } = entry;
-    if (record.kind === "snapshot" || isTask(record) || (lists === "moves" && !isHeadline(entry))) return false;
+    if (record.kind === "snapshot" || isTask(record) || (lists === "moves" && !isHeadline(entry) && !isWrite(entry)))
+      return false;
     return chart === undefined || (record.machine === chart.machine && groupOfRecord(record) === chart.group);
   };
   const isListed = isSequence(query) ? isDrawn : isLogged;

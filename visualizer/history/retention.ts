@@ -3,7 +3,7 @@
  * so that a page can ask for any piece of the past and a recording can be saved.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
-import { isHeadline } from "./lines.ts";
+import { isHeadline, isWrite } from "./lines.ts";
 import type { StreamEntry, WorldData } from "./stream.ts";
 import { countWithoutTasks } from "./task-entries.ts";
 import { InspectedState } from "./world.ts";
@@ -165,7 +165,7 @@ function seal(entries: readonly StreamEntry[], base: WorldData): EntryBlock {
     base,
     packed: deflateRawSync(JSON.stringify(entries), { level: 1 }),
     counted: countWithoutTasks(entries),
-    hasHeadlines: entries.some(isHeadline),
+    hasHeadlines: entries.some((entry) => isHeadline(entry) || isWrite(entry)),
     numbers,
   };
 }

@@ -64,6 +64,7 @@ describe.skipIf(!canRun)("the page of `quorate up`", () => {
     const next = (await leads.getAttribute("data-token")) ?? "";
     expect(next).not.toBe(leader);
     // The log keeps what is too quick for a frame of the picture.
+    await page.locator('[data-view="log"]').click();
     for (const [from, to] of [
       ["following", "probe"],
       ["probe", "election"],
@@ -77,6 +78,7 @@ describe.skipIf(!canRun)("the page of `quorate up`", () => {
         .first()
         .waitFor();
     }
+    await page.locator('[data-view="cluster"]').click();
     await page.locator("[data-last-transition]").waitFor();
   });
 });

@@ -65,13 +65,15 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     expect(await faultsOf(page)).toEqual([]);
   });
 
-  it("puts a new key on Enter, and shows the spaces of its text", async () => {
+  it("puts a new key on Enter, shows the spaces of its text, and has the put in the log", async () => {
     await openKeys({});
     await field("key").fill("pad");
     await field("value").fill('"  pad  "');
     await field("value").press("Enter");
     await result("ok", "put pad").waitFor();
     expect(await page.locator('[data-key="pad"] .changed').innerText()).toBe('"  pad  "');
+    await showView(page, "log");
+    await page.locator("[data-log]", { hasText: "demo put pad" }).waitFor();
   });
 
   it("shows a long integer as it can be written back", async () => {

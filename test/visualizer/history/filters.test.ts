@@ -116,7 +116,7 @@ it("drawn filters over three ensembles give exactly the rows of a plain search, 
         const wanted = traffic.plain.filter(
           ({ ensemble, node, labels, isMove }) =>
             ensemble === name &&
-            (kind !== "moves" || isMove) &&
+            (kind !== "moves" || isMove || /^(put|create) /.test(labels.join())) &&
             words.every(
               ({ isNot, text }) => (text === `node:${node}` || labels.join().toLowerCase().includes(text)) !== isNot,
             ),

@@ -59,9 +59,10 @@ it("the steps inside states displace no move, and the answer says that it is cut
   const moves = await find(live, { filter: "", lists: "moves" });
   const steps = await find(live, { filter: "", lists: "steps" });
   const serials = new Set(steps.entries.map(({ serial }) => serial));
-  expect(moves.entries.filter(({ serial }) => !serials.has(serial))).toEqual([]);
+  // A write counts among the steps, so that a busy client displaces no election either.
+  expect(moves.entries.filter(({ serial }) => !serials.has(serial))).toMatchObject([{ record: { event: "request" } }]);
   expect([moves.entries.length, moves.older > 0, steps.entries.length, steps.older > 0]).toEqual([
-    121,
+    122,
     false,
     5121,
     true,
@@ -100,7 +101,7 @@ it("a voter's promise stands before the election that it has caused, whichever h
 it("a recording may be cut off in its last line, but must begin like one", async () => {
   const text = recordingOf(busyCluster(600).live);
   const { live } = await read(text.slice(0, -100));
-  expect((await find(live, { filter: "-probe", lists: "moves" })).entries).toMatchObject([
+  expect((await find(live, { filter: "-probe -alice", lists: "moves" })).entries).toMatchObject([
     { text: "n1 was killed" },
     { text: "the file is cut off in line 4" },
   ]);

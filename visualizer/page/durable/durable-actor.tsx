@@ -8,7 +8,6 @@ import { hello } from "../state/model.ts";
 import { Doubt } from "../widgets/reply.tsx";
 import { go } from "../state/route.ts";
 import { clockText, durationText, hiddenText } from "../widgets/text.ts";
-import { reveal } from "../widgets/widgets.tsx";
 import { type Known, lastKnown } from "../../history/known.ts";
 import { storedEpisode } from "../../episodes/stored-episode.ts";
 import { play } from "../replay/replay.ts";
@@ -33,6 +32,9 @@ const titleOf = ({ id, src }: MemberView): string =>
   src.length > 0 && /^\d+\./.test(id) ? nameOf(src.at(-1) ?? id) : id;
 const standingOf = ({ status, state }: MemberView): string => `${status === "error" ? "crashed" : status} in ${state}`;
 
+/** The list and the chart lie between an actor's button and this pane, and have many stops of the Tab key. */
+const takeFocus = (heading: HTMLElement | null): void => heading?.focus();
+
 export function DurableActor({ target, reply, member, step, showStep, showMember }: Props) {
   const operator = useOperator(target);
   const { family = [], steps = [], more = 0, value } = lastKnown(reply) ?? {};
@@ -40,7 +42,7 @@ export function DurableActor({ target, reply, member, step, showStep, showMember
   const outcome = operator.outcome.value;
   return (
     <section class="pane durable durable-actor" aria-label="One actor">
-      <div class="buttons" ref={reveal}>
+      <div class="buttons" ref={takeFocus} tabIndex={-1}>
         <h2 class="grow">Actor {target.id}</h2>
         {member !== undefined && (
           <Action

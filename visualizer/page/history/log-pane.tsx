@@ -1,12 +1,13 @@
 /** The log pane shows the filtered entries as lines, newest first. */
 import { reads } from "../state/reads.ts";
 import { computed } from "@preact/signals";
+import { rowsOf } from "../../cluster/sequence.ts";
 import { filterFields } from "../../history/filter.ts";
-import { groupOf, isMove, nameOf } from "../../history/active-state.ts";
+import { groupOf, groupOfRecord, isMove, nameOf } from "../../history/active-state.ts";
 import { annotationOf, childErrorOf, isIgnored } from "../../application/step-outcome.ts";
-import { inOrderOfTime } from "../../history/lines.ts";
+import { inOrderOfTime, isWrite } from "../../history/lines.ts";
 import { type StreamEntry, type LineQuery, type LogEntry, simulatedCluster } from "../../history/stream.ts";
-import { charts, cursor, hello, look, missed, news, slow } from "../state/model.ts";
+import { calm, charts, cursor, hello, look, missed, news, slow } from "../state/model.ts";
 import { chart, chartGroup, chosenActor, isProgram } from "../state/selection.ts";
 import { memo, steady } from "../widgets/memo.ts";
 import { flagParam, go, route } from "../state/route.ts";
@@ -31,8 +32,10 @@ const query = steady((): LineQuery => ({
     route.value.view !== "log" && { chart: { machine: chart.value?.name ?? "", group: chartGroup.value } }),
 }));
 
-// Heartbeats and messages add no line to a list of moves.
-export const logLines = linesFor(query, () => reads(query.value.lists === "steps" ? slow.value : news.value));
+// Heartbeats and messages add no line to the moves of one chart.
+export const logLines = linesFor(query, () =>
+  reads(query.value.lists === "steps" ? slow.value : news.value, query.value.chart ?? calm.value),
+);
 const isSearched = computed(() => logLines.value.isSearched);
 const leftOut = steady(() => ({ older: logLines.value.older, lacksNewer: logLines.value.lacksNewer }));
 
@@ -197,7 +200,7 @@ function Row({
   const { record } = entry;
   return (
     <li
-      class={`row${isMove(record) || isProgram.value ? "" : " quiet"}${outcomeClass(record)}${chosen}`}
+      class={`row${isMove(record) || isWrite(entry) || isProgram.value ? "" : " quiet"}${outcomeClass(record)}${chosen}`}
       data-log={entry.serial}
       style={style}
     >
@@ -223,9 +226,9 @@ const Step = memo(({ entry }: { readonly entry: LogEntry }) => {
       <time>{timeText(record.at)}</time>
       <Author record={record} />
       <span class="way" title={`${wayText(entry)}\n${record.before.join(", ")} → ${record.after.join(", ")}`}>
-        {route.value.view === "log" && <span class="hint">{`${groupOf(record.actor)} `}</span>}
-        {route.value.view === "log" && record.machine !== "peer" ? `${record.machine}: ` : ""}
-        {wayText(entry)}
+        {route.value.view === "log" && <span class="hint">{`${groupOfRecord(record)} `}</span>}
+        {route.value.view === "log" && record.machine !== "peer" && !isWrite(entry) ? `${record.machine}: ` : ""}
+        {isWrite(entry) ? rowsOf(entry)[0]?.label : wayText(entry)}
       </span>
       <span
         class="cause"
