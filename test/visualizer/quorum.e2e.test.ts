@@ -268,7 +268,7 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
       ["Restart", "live"],
     ]) {
       await page.locator('[data-seat="n2"]').press("Enter");
-      await see('.node-pane [data-fact="epoch"] .chosen', /\d/);
+      await see('.node-pane [data-fact="epoch"] .chosen', action === "Restart" ? "not known" : /\d/);
       if (action === "Pause") expect(await faultsOf(page)).toEqual([]);
       await page.getByRole("button", { name: `${action} n2`, disabled: false }).press("Enter");
       await see(`[data-seat="n2"][data-condition="${condition}"]:focus`);

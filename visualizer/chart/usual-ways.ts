@@ -6,7 +6,7 @@ const usualWays: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   peer: {
     "setup->probe": "loaded",
     "following->probe": "no heartbeat",
-    "probe->election": "no leader",
+    "probe->election": "none found",
     "probe->following": "leader found",
     "election->prepare": "timeout",
     "election->prefollow": "votes",

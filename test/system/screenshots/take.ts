@@ -264,7 +264,10 @@ async function showTests(page: Page): Promise<void> {
     const [line] = (await once(inspect.stdout, "data")) as [Buffer];
     await page.setViewportSize({ width: 1180, height: 640 });
     await page.goto(/http\S+/.exec(line.toString())?.[0] ?? "");
-    await page.getByRole("button", { name: /broken/ }).click();
+    await page
+      .getByRole("button", { name: /broken/ })
+      .first()
+      .click();
     for (let step = 0; step < 3; step += 1) await page.keyboard.press("ArrowRight");
     await take(page, "tests");
   } finally {
