@@ -221,6 +221,7 @@ describe.skipIf(findChromium() === undefined)("the page", () => {
     await open("");
     await up.stop();
     await see("The leader is not known without the inspector");
-    expect(await page.locator("body").innerText()).not.toMatch(/Nobody leads|no leader|can vote/);
+    expect(await page.locator("body").innerText()).not.toMatch(/Nobody leads|has no leader|can vote/);
+    expect(await page.locator("[data-leader]").count()).toBe(0);
   });
 });
