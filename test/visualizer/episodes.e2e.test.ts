@@ -163,10 +163,10 @@ describe.skipIf(findNatsServer() === undefined || findChromium() === undefined)(
     if (errors.length > 0) throw new Error(`the page has thrown:\n${errors.join("\n")}`);
   });
 
-  it("fits a laptop, with seven tabs in one line", async () => {
+  it("fits a laptop, with ten tabs in one line", async () => {
     await savePictures("live");
     await expectWholeChart();
-    await expect.poll(() => page.locator(".views button").count()).toBe(7);
+    await expect.poll(() => page.locator(".views button").count()).toBe(10);
     expect((await page.locator("header").boundingBox())?.height).toBeLessThan(50);
   });
 
