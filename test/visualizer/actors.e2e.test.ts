@@ -100,6 +100,7 @@ it.skipIf(!canRun)("counts the actors of each state, lists them, and replays one
   await page.getByText("101–120 of 120").waitFor();
   await page.getByLabel("Id", { exact: true }).fill("order-1");
   await page.getByRole("button", { name: "order-1", exact: true }).click();
+  await page.locator(".durable-actor :focus").waitFor();
   await page.locator('[data-job="timer"]').waitFor();
 
   await page.getByRole("button", { name: "1 failing" }).click();
