@@ -256,7 +256,7 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
   it("timeline: scrubbing back shows the state before, a step forward the next, and live the present", async () => {
     await (await explainElectionKill()).locator("[data-story-line]").first().click();
     await page.locator('[data-live="false"]').waitFor();
-    await show("cluster");
+    await show("chart");
     // The killed leader leads again, and the address says so.
     await page.locator(`[data-token="${killed}"][data-at="leading"]`).waitFor();
     await eventually("it leads", async () => (await leaderOf()) === killed);

@@ -48,7 +48,7 @@ function NodeRows({ node, state, replicas, leaders, release, findings, silent }:
   const held = replicas + silent.filter((name) => members.value.get(name)?.includes(node) === true).length;
   const own = findings.filter((one) => one.node === node);
   const condition = nodeCondition(node);
-  const hasFault = condition !== "live" && condition !== "gone";
+  const hasFault = !["live", "gone", "not known"].includes(condition);
   const isChosen = route.value.node === node;
   return (
     <tbody aria-current={isChosen || undefined} ref={isChosen ? reveal : null}>
