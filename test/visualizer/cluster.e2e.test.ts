@@ -263,7 +263,7 @@ describe.skipIf(!canRun)("the page beside a real cluster", () => {
     expect(page.url()).toMatch(/at=(n\d%3A\w+%3A\d+|entry%3A\d+)/);
     await page.reload();
     await page.locator(`[data-token="${killed}"][data-at="leading"]`).waitFor();
-    await page.locator("[data-live=false]").waitFor();
+    await page.locator("[data-log]").first().waitFor();
     const moment = async () => Number(await page.locator("[data-moment]").getAttribute("data-moment"));
     const then = await moment();
     await page.getByRole("button", { name: "Step forward" }).click();
