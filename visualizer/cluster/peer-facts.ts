@@ -38,15 +38,16 @@ export function factRows(
     const fact = told ?? (context["fact"] as Partial<PeerFact> | undefined);
     const views = told?.views ?? viewsOf([context]);
     const leaseState = placeOf(actors.get(`lease:${nameOf(actor)}`)?.at ?? []) || undefined;
+    const hasLease = leaseMs === undefined ? leaseState && ["held", "carried"].includes(leaseState) : leaseMs > 0;
     return {
       epoch: fact?.epoch?.toString(),
       sequence: fact?.seq?.toString(),
       leader: fact && (fact.leader || "none"),
       views: viewsText(views) || undefined,
       pending: told && (viewsText(told.pending) || "none"),
-      lease: leaseMs === undefined ? leaseState : leaseMs > 0 ? `${leaseMs} ms` : "none",
+      lease: hasLease === undefined ? undefined : hasLease ? "held" : "none",
       trusted: peer && (context["trusted"] === true ? "yes" : "no"),
-      tree: treeRoot?.slice(0, 8),
+      tree: treeRoot?.slice(0, 6),
     };
   });
   return factTerms.map((term) => {
@@ -57,4 +58,14 @@ export function factRows(
       term !== "lease" && 2 * known.filter((other) => other === text).length <= known.length;
     return { term, cells: texts.map((text) => ({ text, differs: text !== undefined && differs(text) })) };
   });
+}
+
+/**
+ * Returns for each branch of an exchange the keys that it has brought, `=` if it is equal, or an empty text if it has not
+ * been compared. Recordings up to 0.9.0 have no branches, and nodes of 0.10.0 do not say whether they have compared them.
+ */
+export function branchesOf({ branches, isCompared }: ActorNow["context"]): (number | "=" | "")[] {
+  if (!Array.isArray(branches)) return [];
+  const equal = (isCompared ?? branches.some((keys) => keys !== null)) === true ? "=" : "";
+  return branches.map((keys) => (keys === null ? equal : Number(keys)));
 }

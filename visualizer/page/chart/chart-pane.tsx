@@ -2,7 +2,7 @@
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { overviewOf, wholeView } from "../../chart/parts.ts";
 import { copiedKeys, countText } from "../../episodes/episode.ts";
-import { lastRepair } from "../../episodes/last-runs.ts";
+import { lastKnown } from "../../history/known.ts";
 import type { MachineChart } from "../../history/stream.ts";
 import { follow, followed, isFollowing, isUntouched, zoomBy } from "./camera.ts";
 import { CellTable } from "./cell-table.tsx";
@@ -13,19 +13,20 @@ import { hasChartPane, isTableShown, toolProblem } from "./chart-tools.tsx";
 import { chooseView, chosenView, type Drawn, drawn, revealState, view } from "./chart-view.ts";
 import { fit, refit } from "./fit.ts";
 import { chooseHeat, countsFile, heatProblem, heatSource, isHeatShown } from "./heat.ts";
+import { chronicle } from "../state/chronicle.ts";
 import { charts } from "../state/model.ts";
 import { go, route } from "../state/route.ts";
 import {
   chart,
-  clientMachines,
   group,
   groups,
   hasTokens,
   isDurable,
+  isOfClients,
   lastMove,
   lastRuns,
-  movesSoFar,
   purposeOf,
+  runningActors,
   shown,
 } from "../state/selection.ts";
 import { PointedSource } from "../workbench/source-links.tsx";
@@ -38,6 +39,7 @@ import { request } from "../workbench/workbench-requests.ts";
 import { childMachines, hasParent, openMachine } from "./child-machines.ts";
 import { Narration, PlayerBar } from "../replay/player.tsx";
 import { replayed, takeReplayKey, transcribed } from "../replay/replay.ts";
+import { NodePane, openedNode } from "../picture/node-pane.tsx";
 import { NodePicture } from "../picture/node-picture.tsx";
 import { Transcript } from "../replay/transcript.tsx";
 import { Branches } from "../cluster/peer-facts.tsx";
@@ -79,10 +81,12 @@ export function ChartPane() {
   const picture = drawn.value;
   if (current === null) return <section class="pane chart-pane" aria-label="Statechart" />;
   const episode = replayed.value;
+  const node = isFirstScreen() && episode === null ? openedNode.value : "";
   const viewport = (
     <div key="stage" class="stage">
       {isFirstScreen() && <NodePicture />}
-      {episode?.kind !== "put" && (
+      {node !== "" && <NodePane node={node} />}
+      {episode?.kind !== "put" && node === "" && (
         <Viewport>{picture !== null && <Chart key={picture.place} drawing={picture.drawing} />}</Viewport>
       )}
       {hasTranscript && <Transcript />}
@@ -107,8 +111,7 @@ export function ChartPane() {
     <section class="pane chart-pane" aria-label="Statechart" data-layout={picture?.layout}>
       <div class="toolbar">
         <Subject chart={current} />
-        {isFirstScreen() && <ChartSwitch />}
-        <Tools chart={current} />
+        {isFirstScreen() ? <ChartSwitch /> : <Tools chart={current} />}
       </div>
       {viewport}
       {isTableShown.value && <ChartTable chart={current} />}
@@ -129,6 +132,7 @@ export function ChartPane() {
           />
         )}
         {isHeatShown.value && countsFile.value !== "" && <HeatSource />}
+        {isFirstScreen() && <Tools chart={current} />}
       </div>
     </section>
   );
@@ -166,7 +170,7 @@ function Subject({
       </div>
     );
   const { view: page } = route.value;
-  const machines = page === "locks" ? clientMachines : charts.value.map((each) => each.name);
+  const machines = charts.value.map((each) => each.name);
   return (
     <div class="subject grow">
       {page === "cluster" ? (
@@ -176,7 +180,7 @@ function Subject({
       ) : (
         <Choice label="Machine" names={machines} chosen={name} choose={(machine) => go({ machine })} />
       )}
-      {groups.value.some(Boolean) && (
+      {groups.value.some(Boolean) && !isOfClients.value && (
         <Choice label="Ensemble" names={groups.value} chosen={group.value} choose={(next) => go({ group: next })} />
       )}
       {page === "chart" && <Trail />}
@@ -226,7 +230,7 @@ function Tools({ chart: { definition } }: { readonly chart: MachineChart }) {
       <div class="joined" role="group" aria-label="What is drawn">
         <button
           type="button"
-          title="Top-level states, without events"
+          title="Top-level states. A cluster's charts show only their usual ways."
           aria-pressed={JSON.stringify(view.value) === JSON.stringify(overviewOf(definition, hasTokens.value))}
           onClick={() => chooseView(overviewOf(definition, hasTokens.value))}
         >
@@ -285,10 +289,12 @@ function Zoom() {
 /** Says that the markers on the chart of the exchange are of the past. The text is empty while one runs. */
 function exchangeText(): string {
   if (!hasTokens.value || chart.value?.name !== "exchange" || shown.value.length > lastRuns.value.length) return "";
+  if (runningActors.value.kind !== "current") return runningActors.value.why;
+  if (chronicle.value.kind !== "current") return chronicle.value.why;
   const [last] = lastRuns.value;
   if (last === undefined)
-    return `No exchange of ${group.value} runs, and the page has seen none. One follows each election and each lost disk.`;
-  const repair = lastRepair(movesSoFar.value, group.value);
+    return `No exchange of ${group.value} runs, and the inspector knows of no earlier one. One follows each election and each lost disk.`;
+  const { repair } = chronicle.value.value;
   const step = repair ?? last.lastStep;
   const fetched = repair === undefined ? "no further key" : countText(copiedKeys(repair), "key");
   return `None runs now. The last ${repair ? "repair" : "run"}, of ${step.record.node} at ${clockText(step.time)}, fetched ${fetched}.`;
@@ -297,7 +303,7 @@ function exchangeText(): string {
 /** Shows the branches of the running exchange, or else of the last repair. */
 function LastBranches() {
   const running = shown.value.find((one) => !lastRuns.value.some(({ node }) => node === one.node));
-  const context = running?.context ?? lastRepair(movesSoFar.value, group.value)?.record.context;
+  const context = running?.context ?? lastKnown(chronicle.value)?.repair?.record.context;
   return context === undefined ? null : <Branches context={context} />;
 }
 

@@ -1,13 +1,14 @@
 /** Shows one durable actor: first what is wrong in its family, and then its children, context and history. */
 import type { ActorView, JobView, MemberView, StepView, ValueIndex } from "../../cluster/actor-views.ts";
+import { unknownStates } from "../../cluster/actor-standing.ts";
 import { eventName } from "../../chart/wording.ts";
 import { Action, type ActorName, type Operator, SendForm, useOperator } from "./durable-controls.tsx";
 import { durableChart } from "./durable-state.ts";
 import { hello } from "../state/model.ts";
-import { Problem, type Reply } from "../widgets/reply.tsx";
+import { Doubt } from "../widgets/reply.tsx";
 import { go } from "../state/route.ts";
 import { clockText, durationText, hiddenText } from "../widgets/text.ts";
-import { reveal } from "../widgets/widgets.tsx";
+import { type Known, lastKnown } from "../../history/known.ts";
 import { storedEpisode } from "../../episodes/stored-episode.ts";
 import { play } from "../replay/replay.ts";
 import { ValueTree } from "../widgets/value-tree.tsx";
@@ -15,7 +16,7 @@ import type { Json } from "#protocol/trace";
 
 interface Props {
   readonly target: ActorName;
-  readonly reply: Reply<ActorView>;
+  readonly reply: Known<ActorView>;
   /** The actor or descendant whose context and history are shown. */
   readonly member: MemberView | undefined;
   readonly step: number | undefined;
@@ -31,14 +32,17 @@ const titleOf = ({ id, src }: MemberView): string =>
   src.length > 0 && /^\d+\./.test(id) ? nameOf(src.at(-1) ?? id) : id;
 const standingOf = ({ status, state }: MemberView): string => `${status === "error" ? "crashed" : status} in ${state}`;
 
+/** The list and the chart lie between an actor's button and this pane, and have many stops of the Tab key. */
+const takeFocus = (heading: HTMLElement | null): void => heading?.focus();
+
 export function DurableActor({ target, reply, member, step, showStep, showMember }: Props) {
   const operator = useOperator(target);
-  const { family = [], steps = [], more = 0, value } = reply.result ?? {};
+  const { family = [], steps = [], more = 0, value } = lastKnown(reply) ?? {};
   const textOf: TextOf = (index) => value?.[index] ?? hiddenText;
   const outcome = operator.outcome.value;
   return (
     <section class="pane durable durable-actor" aria-label="One actor">
-      <div class="buttons" ref={reveal}>
+      <div class="buttons" ref={takeFocus} tabIndex={-1}>
         <h2 class="grow">Actor {target.id}</h2>
         {member !== undefined && (
           <Action
@@ -57,7 +61,10 @@ export function DurableActor({ target, reply, member, step, showStep, showMember
           {outcome.text}
         </p>
       )}
-      <Problem reply={reply} />
+      <Doubt about={reply} />
+      {member?.status === "active" && (
+        <Standing member={member} last={steps.findLast((one) => one.dropReason === undefined)} textOf={textOf} />
+      )}
       {family.map((one, at) => (
         <div
           key={one.address}
@@ -106,9 +113,38 @@ export function DurableActor({ target, reply, member, step, showStep, showMember
               />
             ))}
           </ol>
+          {(steps[0]?.step ?? 1) > 1 && (
+            <p class="empty" data-left-out>{`The steps before step ${steps[0]?.step} are no longer stored.`}</p>
+          )}
         </>
       )}
     </section>
+  );
+}
+
+/** Says what is wrong with an actor that has no failing job. */
+function Standing({
+  member,
+  last,
+  textOf,
+}: Readonly<{ member: MemberView; last: StepView | undefined; textOf: TextOf }>) {
+  const chart = durableChart.value;
+  const lost =
+    String(chart?.source.src) === String(member.src) && chart ? unknownStates(chart.definition, member.paths) : [];
+  return (
+    <>
+      {lost.length > 0 && (
+        <p class="problem" data-standing="outdated">
+          {`The current chart has no state ${lost.join(", ")}. An older version stored this actor, so it needs migrate.`}
+        </p>
+      )}
+      {last?.event.startsWith("xstate.error.") === true && (
+        <div class="job failing" data-standing="erred">
+          <p>{`It is in ${member.state}, because ${nameOf(last.event)}.`}</p>
+          {last.payload !== undefined && <pre class="problem">{textOf(last.payload)}</pre>}
+        </div>
+      )}
+    </>
   );
 }
 

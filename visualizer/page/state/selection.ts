@@ -3,11 +3,12 @@ import { computed, effect } from "@preact/signals";
 import type { EnsembleSize } from "#protocol/consensus/size";
 import { groupOf, nameOf, usersFirst } from "../../history/active-state.ts";
 import { placementCommand, type PlacementView } from "../../cluster/placement-view.ts";
+import { lastKnown } from "../../history/known.ts";
 import { LineText } from "../../history/line-text.ts";
 import type { ActorNow, LogEntry, MachineChart } from "../../history/stream.ts";
 import { command } from "./connection.ts";
 import { steady } from "../widgets/memo.ts";
-import { charts, cursor, departed, hello, knowledge, moves, nodes, world, phase } from "./model.ts";
+import { charts, chronicled, departed, hello, isCutOff, knowledge, nodes, world, phase } from "./model.ts";
 import { go, route } from "./route.ts";
 import { notShards, storeNameOf } from "./shards.ts";
 import { isTask } from "../../application/task-chart.ts";
@@ -15,7 +16,6 @@ import { played, tests } from "../application/tests.ts";
 import { isWorkbench, simulated } from "../workbench/workbench.ts";
 import { durableActor, durableChart } from "../durable/durable-state.ts";
 import { members, surveyedEnsembles } from "./members.ts";
-import { lastExchanges } from "../../episodes/last-runs.ts";
 import { reads } from "./reads.ts";
 import { replayed, scene, scenes, transcribedMachine } from "../replay/replay.ts";
 
@@ -42,7 +42,7 @@ export const chosenActor = computed(() => {
 });
 
 /** These charts run in clients, so the page has only the leader's view of them. */
-export const clientMachines = ["lock", "candidate", "session"];
+const clientMachines = ["lock", "candidate", "session"];
 
 /** The machines between which the first screen switches. */
 export const mainMachines = ["peer", "exchange", "manager"];
@@ -55,9 +55,7 @@ export const chart = computed<MachineChart | null>(() => {
   if (isDurable.value) return durableChart.value;
   const { view, machine } = route.value;
   const first = transcribedMachine.value ?? mainMachines.find((name) => name === machine) ?? "peer";
-  const wanted =
-    view === "cluster" ? first : view === "locks" && !clientMachines.includes(machine ?? "") ? "lock" : machine;
-  return named(wanted) ?? charts.value[0] ?? null;
+  return named(view === "cluster" ? first : machine) ?? charts.value[0] ?? null;
 });
 
 export const isOfClients = computed(() => hasTokens.value && clientMachines.includes(chart.value?.name ?? ""));
@@ -186,17 +184,14 @@ function clientActors(machine: string): ActorNow[] {
   return [...placed(holders, "held"), ...placed(queue, "claiming.waiting")];
 }
 
-const running = computed(() =>
-  actors.value.filter(({ machine, actor }) => machine === chart.value?.name && groupOf(actor) === chartGroup.value),
-);
+/** The actors of a cluster that run the chosen machine. */
+export const runningActors = computed(() => knowledge.value.actorsOf(chart.value?.name ?? "", chartGroup.value));
+const running = computed(() => lastKnown(runningActors.value) ?? []);
 
-export const movesSoFar = computed(() => moves.value.filter(({ serial }) => serial <= (cursor.value ?? Infinity)));
-
-const exchanges = computed(() =>
-  hasTokens.value && chart.value?.name === "exchange" && replayed.value === null
-    ? lastExchanges(movesSoFar.value, group.value)
-    : [],
-);
+const exchanges = computed(() => {
+  const isShown = hasTokens.value && chart.value?.name === "exchange" && replayed.value === null && !isCutOff.value;
+  return isShown && chronicled.value?.ensemble === group.value ? chronicled.value.runs : [];
+});
 
 /** On the chart of the exchange, the last run of each node that runs none now. The newest comes first. */
 export const lastRuns = computed(() =>
