@@ -43,8 +43,8 @@ export class NewerActorError extends QuorateError {
 
 /** A worker leaves such an actor to the others too. It reports that, because all workers may lack the option (A11). */
 export class MissingIndexError extends NewerActorError {
-  constructor(address: Address, record: ActorRecord) {
-    super(address, record, "is indexed, so only a process with the option index can make its steps");
+  constructor(address: Address, record: ActorRecord, need = "the option index") {
+    super(address, record, `is indexed, so only a process with ${need} can make its steps`);
   }
 }
 

@@ -60,6 +60,7 @@ export function durable<M extends AnyStateMachine>(machine: M, options: DurableO
     tracer: actorTracer(options.name ?? machine.id),
     describe: chartDefinition,
     workers: time?.workers,
+    storesOutcomes: time?.storesOutcomes,
   }) as unknown as DurableKind<M>;
 }
 

@@ -19,11 +19,11 @@ export type { TestCluster, TestClusterOptions } from "./test-cluster/types.ts";
  * await store.get("key");
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const { names, ensembles, settings, functions } = readOptions(options);
+  const plan = readOptions(options);
   await checkRealTimers();
-  const cluster = new InProcessCluster(names, settings, functions);
+  const cluster = new InProcessCluster(plan);
   try {
-    await cluster.form(ensembles);
+    await cluster.form(plan.ensembles);
   } catch (error) {
     await cluster.stop();
     throw error;

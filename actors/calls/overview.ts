@@ -65,6 +65,8 @@ export interface ActorDetails extends Omit<ActorSummary, "jobs"> {
   readonly context: unknown;
   /** The output or the error of a finished actor. */
   readonly result?: unknown;
+  /** The ids of the states that each history state remembers, by its own id. */
+  readonly remembered?: Readonly<Record<string, readonly string[]>>;
   /** The terms of an indexed actor. */
   readonly terms?: readonly string[];
   readonly jobs: readonly JobSummary[];
@@ -166,6 +168,7 @@ export async function detailsOf(records: Records, address: Address, call: Call):
     value: record.value,
     context: plain(record.context),
     ...(record.result !== undefined && { result: plain(record.result) }),
+    ...(record.remembered.length > 0 && { remembered: Object.fromEntries(record.remembered) }),
     ...(record.terms !== undefined && { terms: record.terms }),
     jobs: record.jobs.map((job) => jobSummary(job, record)),
   });

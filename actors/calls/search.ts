@@ -11,7 +11,7 @@ import { checkTerm } from "../step/terms.ts";
 
 const readAtOnce = 32;
 
-export interface Search extends Pick<ListOptions, "cursor"> {
+export interface Search extends Pick<ListOptions, "cursor" | "limit"> {
   /** Returns the options of each request. */
   readonly next?: () => CallOptions;
   /** Gets the error for each record of a later release, which is then left out. */
@@ -26,8 +26,9 @@ export interface Hit extends Listed {
 }
 
 /** Yields all actors but children, in the order of their keys. */
-export async function* allActors({ store, keys }: Records, { cursor, next, onNewer }: Search): AsyncGenerator<Hit> {
-  const listing = store.list({ prefix: keys.roots }, { ...next?.(), cursor });
+export async function* allActors({ store, keys }: Records, search: Search): AsyncGenerator<Hit> {
+  const { cursor, limit, next, onNewer } = search;
+  const listing = store.list({ prefix: keys.roots }, { ...next?.(), cursor, limit });
   for await (const entry of listing) {
     const address = addressIn(entry.key);
     try {
@@ -85,29 +86,36 @@ async function requireIndex(records: Records, term: string, search: Search): Pro
 }
 
 /**
- * Reads all actors, and returns whether each is stored with its current terms.
+ * Reads the actors, and returns whether each is stored with its current terms. If the search's `limit` leaves some
+ * unread, one with other terms stands for them, whatever the term.
  * @param termsOf returns undefined if it cannot compute them.
  * @throws QuorateError INVALID_ARGUMENT or ACTOR_MISMATCH if a search for `term` could miss an actor.
  */
 export async function hasAllTerms(
   records: Records,
   term: string,
-  { next }: Search,
+  { next, limit }: Search,
   termsOf: (actor: Listed) => readonly string[] | undefined,
 ): Promise<boolean> {
-  let hasAll = true;
-  for await (const hit of allActors(records, { ...(next && { next }), onNewer: () => undefined })) {
+  let outdated: Listed | undefined;
+  let count = 0;
+  for await (const hit of allActors(records, { ...(next && { next }), limit, onNewer: () => (count += 1) })) {
+    count += 1;
     if (unlessExpired(hit.record, records.clock.wall()) === undefined) continue;
     const stored = hit.record.terms;
     const missing = (termsOf(hit) ?? stored ?? [term]).filter((one) => stored?.includes(one) !== true);
+    if (missing.includes(term)) throw couldMiss(hit, term);
     // An actor that is not indexed can get a term from a process that does not store it.
-    hasAll &&= stored !== undefined && missing.length === 0;
-    if (!missing.includes(term)) continue;
-    const why = stored === undefined ? "is not indexed" : "is indexed under the terms of other code";
-    throw new QuorateError(
-      stored === undefined ? "INVALID_ARGUMENT" : "ACTOR_MISMATCH",
-      `${describeActor(hit.address)} ${why}, so a search for ${formatArgument(term)} could miss it: call migrateAll in a process with the option index`,
-    );
+    if (stored === undefined || missing.length > 0) outdated ??= hit;
   }
-  return hasAll;
+  if (outdated !== undefined && count === limit) throw couldMiss(outdated, term);
+  return outdated === undefined;
+}
+
+function couldMiss({ address, record: { terms } }: Listed, term: string): QuorateError {
+  const why = terms === undefined ? "is not indexed" : "is indexed under the terms of other code";
+  return new QuorateError(
+    terms === undefined ? "INVALID_ARGUMENT" : "ACTOR_MISMATCH",
+    `${describeActor(address)} ${why}, so a search for ${formatArgument(term)} could miss an actor: call migrateAll in a process with the option index`,
+  );
 }

@@ -47,9 +47,11 @@ class Matching {
 
   constructor(restoring: Restoring, snapshot: AnyMachineSnapshot, isOlder: boolean) {
     const wanted = activeNodes(snapshot).flatMap((node) => node.invoke as Invoke[]);
-    const stored = restoring.record.children.filter(
-      ({ isInvoked, key }) => key !== undefined && (isInvoked || wanted.some(({ id }) => id === key)),
-    );
+    const { children } = restoring.record;
+    // A new invoke takes over a spawned child with its id.
+    const isUnfilled = (key: string | undefined): boolean =>
+      wanted.some(({ id }) => id === key) && !children.some(({ id, isInvoked }) => isInvoked && id === key);
+    const stored = children.filter(({ isInvoked, key }) => isInvoked || isUnfilled(key));
     const countInline = (all: readonly { src: string }[]): number =>
       all.filter(({ src }) => isInlineSource(src)).length;
     this.#restoring = restoring;
@@ -64,6 +66,8 @@ class Matching {
     for (const child of this.#stored) {
       if (!Object.hasOwn(declared, child.id)) continue;
       const id = declared[child.id];
+      // The actor has stopped the child itself, so its invoke must not start another.
+      if (id === null && child.key === undefined) continue;
       const invoke = [...this.#wanted].find((one) => one.id === id);
       if (id === null) this.#stop(child);
       else if (invoke === undefined)
@@ -88,7 +92,7 @@ class Matching {
       return now === before && (now === 1 || child.inputPrint === undefined);
     };
     const rules: ((child: Child, invoke: Invoke) => boolean)[] = [
-      (child, invoke) => child.key === invoke.id && fits(child, invoke),
+      (child, invoke) => (child.key ?? child.id) === invoke.id && fits(child, invoke),
       (child, invoke) => positionIn(child.id) === positionIn(invoke.id) && fits(child, invoke),
       fits,
       // An invoke that has ended must not run again because its text has changed.
@@ -174,7 +178,7 @@ class Matching {
     // A child machine of release 0.3 finds its logic by position, so its parent must not follow a fingerprint.
     if (fingerprint !== undefined && (!child.isMachine || child.fingerprint !== undefined))
       child.fingerprint = fingerprint;
-    Object.assign(child, { id, key: id, src });
+    Object.assign(child, { id, key: child.key === undefined ? undefined : id, src });
     Object.assign(refs.of(childAddress(address, record.life, child), id), { id });
   }
 
@@ -182,6 +186,6 @@ class Matching {
     const { address, record } = this.#restoring;
     this.#stored.delete(child);
     stopChild(record, address, child, record.at);
-    child.key = undefined;
+    Object.assign(child, { key: undefined, isInvoked: false });
   }
 }

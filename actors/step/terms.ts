@@ -30,8 +30,13 @@ export function updateTerms(code: Code, address: Address, record: ActorRecord, s
     if (record.terms.length > 0 || record.version >= version) throw new MissingIndexError(address, record);
     delete record.terms;
   }
+  if (record.version < version) delete record.revision;
   const terms = termsOf(code, address, record, snapshot);
-  if (terms !== undefined) record.terms = terms;
+  if (terms !== undefined && !sameTerms(terms, record.terms)) record.terms = terms;
+}
+
+export function sameTerms(a: readonly string[] | undefined, b: readonly string[] | undefined): boolean {
+  return a?.length === b?.length && a?.every((term, at) => term === b?.[at]) !== false;
 }
 
 /**

@@ -9,7 +9,7 @@ const maxStackLength = 2000;
 const maxDiagnosedJobs = 10;
 
 /** Reads a field of a thrown value, whose getters may throw too. */
-function fieldOf(thrown: unknown, name: string): unknown {
+export function fieldOf(thrown: unknown, name: string): unknown {
   try {
     return Reflect.get(Object(thrown) as object, name);
   } catch {

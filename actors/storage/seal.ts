@@ -11,8 +11,8 @@ import { untilUncontested } from "./shared-key.ts";
 export interface Seal {
   /** The `version` of the code that has the index. */
   readonly version: number;
-  /** The fingerprint of its function `index`. */
-  readonly print: string;
+  /** A random name that `migrateAll` has drawn, because it has changed terms under this version. */
+  readonly revision?: string;
   /** A reading that began after the seal was set has found each actor stored with the terms of that code. */
   readonly isComplete: boolean;
   /** `migrateAll` has begun under this version, so the deployment is over. */

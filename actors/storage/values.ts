@@ -50,6 +50,12 @@ function mapParts(value: object, convert: Convert): unknown {
   return isChanged ? new Set(members) : value;
 }
 
+/** Returns an object itself, or else the members of a `Set` or the entries of a `Map` in an array. */
+export function partsOf(value: object): Fields {
+  const type = Object.prototype.toString.call(value);
+  return (type === "[object Map]" || type === "[object Set]" ? [...(value as Set<unknown>)] : value) as Fields;
+}
+
 export function pack(value: unknown): Packed {
   if (typeof value !== "object" || value === null) return value;
   // An object stands for itself while it is visited, so a cycle reaches the store, which refuses it.

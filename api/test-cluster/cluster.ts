@@ -19,7 +19,7 @@ import { ClusterClock } from "./clocks.ts";
 import { findLeader } from "./leader.ts";
 import { LostReplies } from "./lost-replies.ts";
 import { type Host, NodeProcess } from "./node-process.ts";
-import type { NodeFunctions } from "./options.ts";
+import type { ClusterPlan } from "./options.ts";
 import { withNoMoreNodes } from "./no-more-nodes.ts";
 
 const clusterName = "test";
@@ -50,10 +50,12 @@ export class InProcessCluster {
   /** The running workers of durable actors, for each open client. */
   readonly #workers = new Map<ClientLink, Set<TimedWorker>>();
   readonly #lostReplies = new LostReplies();
+  readonly #storesOutcomes: boolean;
   #skippedMs = 0;
   #stopping: Promise<void> | undefined;
 
-  constructor(members: readonly NodeName[], settings: Settings, functions: NodeFunctions) {
+  constructor({ names: members, settings, functions, storeOutcomes }: ClusterPlan) {
+    this.#storesOutcomes = storeOutcomes;
     this.#clock = new ClusterClock(Math.min(settings.tickMs, settings.quorumTimeoutMs) / 2);
     const network = new MemoryNetwork({ cluster: clusterName, defer: this.#clock.defer, canReach: this.#canReach });
     this.#settings = settings;
@@ -150,7 +152,7 @@ export class InProcessCluster {
   #shareTime(client: QuorateClient, link: ClientLink): void {
     const { now, wall, setTimer, clearTimer, defer } = this.#clock;
     const clock = { now, wall: () => wall() + Math.floor(this.#skippedMs), setTimer, clearTimer, defer };
-    const time: TestTime = { clock, workers: new Set() };
+    const time: TestTime = { clock, workers: new Set(), storesOutcomes: this.#storesOutcomes };
     const { ensemble, keyspace } = client;
     client.ensemble = <T>(...args: Parameters<typeof ensemble>) =>
       Object.assign(ensemble<T>(...args), { [testTime]: time });

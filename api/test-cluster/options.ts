@@ -16,14 +16,25 @@ export interface ClusterPlan {
   readonly names: readonly NodeName[];
   readonly ensembles: readonly EnsembleName[];
   readonly settings: Settings;
+  readonly storeOutcomes: boolean;
 }
 
 /** @throws QuorateError CONFIG that names the option and what it takes. */
 export function readOptions(options: TestClusterOptions): ClusterPlan {
-  checkShape("startTestCluster", options, ["nodes", "ensembles", "settings", "modifiers", "vnodeCommands"]);
+  checkShape("startTestCluster", options, [
+    "nodes",
+    "ensembles",
+    "settings",
+    "modifiers",
+    "vnodeCommands",
+    "storeOutcomes",
+  ]);
   const { nodes = 3, ensembles = ["test"], settings = {}, modifiers = {}, vnodeCommands = {} } = options;
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > maxMembers)
     refuse(`nodes takes a whole number from 1 to ${maxMembers}, not ${formatOption(nodes)}`);
+  const { storeOutcomes = false } = options;
+  if (typeof storeOutcomes !== "boolean")
+    refuse(`storeOutcomes takes true or false, not ${formatOption(storeOutcomes)}`);
   checkEnsembles(ensembles);
   checkModifiers(modifiers);
   checkVnodeCommands(vnodeCommands);
@@ -35,6 +46,7 @@ export function readOptions(options: TestClusterOptions): ClusterPlan {
     ensembles: [...ensembles],
     settings: makeSettings(settings),
     functions: { modifiers, vnodeCommands },
+    storeOutcomes,
   };
 }
 

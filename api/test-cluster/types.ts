@@ -20,6 +20,11 @@ export interface TestClusterOptions {
   readonly modifiers?: Readonly<Record<string, Modifier>> | undefined;
   /** The handlers for `Ring.command`, as in `startNode`. All nodes share these functions, and so any state that they keep. */
   readonly vnodeCommands?: Readonly<Record<string, VnodeCommandHandler>> | undefined;
+  /**
+   * Stores the outcome of each promise of a durable actor before its step, as a deployment does. So a test shows what the
+   * option `classes` lacks. Default: false.
+   */
+  readonly storeOutcomes?: boolean | undefined;
 }
 
 /** A running test cluster. A call with an unknown node name fails with NOT_IN_CLUSTER. After `stop`, every call but `stop` fails with CLOSED. */

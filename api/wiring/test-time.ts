@@ -14,6 +14,8 @@ export interface TestTime {
   /** Its wall time includes what `advance` has skipped. */
   readonly clock: Clock;
   readonly workers: Set<TimedWorker>;
+  /** The option `storeOutcomes` of the cluster. */
+  readonly storesOutcomes: boolean;
 }
 
 /** The ensembles of a test cluster's clients have this property. The symbol is the same in all copies of the package. */

@@ -13,10 +13,11 @@ import { QuorateError } from "#common/errors";
 import { hasOnlyFields } from "#services/rpc/arguments";
 import { showText, showValue } from "#services/rpc/values/value-text";
 import { decodeValue, encodeValue } from "#services/rpc/values/values";
-import { plannedRecords, sampleAddress } from "./planned-actors.ts";
+import { plannedRecords } from "./planned-actors.ts";
+import { checkOrigin, type Sample, sampleAddress } from "./sample-origins.ts";
 
 /** The records by their descriptions. */
-export type Samples = Map<string, ActorRecord>;
+export type Samples = Map<string, Sample>;
 
 /** @throws UsageError if the file does not exist; QuorateError CORRUPT for a line that is no sample. */
 export function readSamples(file: string, mayBeNew: boolean): Samples {
@@ -46,7 +47,9 @@ export function* checkSamples(samples: Samples, code: CheckedCode): Generator<Ve
   for (const [id, sample] of samples) {
     // The check adapts the record that it gets.
     const record = copyOf(sample);
-    yield { ...checkActor(code, { address: sampleAddress(record), record }, record.at, false), id };
+    const verdict = checkActor(code, { address: sampleAddress(record), record }, record.at, false);
+    const { problem, doubts = [] } = verdict.problem === undefined ? checkOrigin(copyOf(sample), code) : verdict;
+    yield { id, doubts: [...(verdict.doubts ?? []), ...doubts], ...(problem !== undefined && { problem }) };
   }
 }
 
@@ -55,13 +58,17 @@ export async function addSamples(samples: Samples, target: string, code: Checked
   for await (const record of plannedRecords(target, code)) {
     const name = describe(record);
     // An input that the generator has guessed can have parts that no store takes.
-    if (!samples.has(name) && salvage(record, Infinity) === record) samples.set(name, copyOf(record));
+    const storable = [record, { ...record, origin: undefined }].find((one) => salvage(one, Infinity) === one);
+    const known = samples.get(name);
+    if (storable !== undefined && known === undefined) samples.set(name, copyOf(storable));
+    // A sample of release 0.10 lacks its input.
+    else if (storable?.origin !== undefined && known?.origin === undefined) samples.set(name, copyOf(storable));
   }
   if (samples.size === 0) throw new QuorateError("CONFIG", `no planned test of ${showValue(target)} starts an actor`);
 }
 
-function copyOf(record: ActorRecord): ActorRecord {
-  return decodeValue(encodeValue(record, Infinity), "") as ActorRecord;
+function copyOf(sample: Sample): Sample {
+  return decodeValue(encodeValue(sample, Infinity), "") as Sample;
 }
 
 /** Names all that decides whether a later machine can continue the record. */

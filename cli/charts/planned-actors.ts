@@ -4,15 +4,15 @@ import { type CheckedCode, openDetached } from "#actors/calls/check";
 import { isJobFailure } from "#actors/errors";
 import { childLogicOf, fingerprintsOf, isMachine } from "#actors/step/logic";
 import type { Step } from "#actors/step/step";
-import { type ActorRecord, type Fingerprints, newRecord, removeJob } from "#actors/storage/actor-record";
-import type { Address } from "#actors/storage/keys";
+import { type Fingerprints, newRecord, removeJob } from "#actors/storage/actor-record";
 import { pack } from "#actors/storage/values";
 import { epochMs } from "#coverage/engine/freeze";
 import type { PlanStep, PlanTest } from "#coverage/plan/plan";
 import { planWithSearch } from "#coverage/check/plan-tests";
 import { shapeOf, withChildren } from "#coverage/project/child-models";
-import { type LoadedModel, loadModel } from "#coverage/project/load";
+import { type LoadedModel, loadModel, loadModels } from "#coverage/project/load";
 import { searchModel } from "#coverage/project/search";
+import { originOf, type Sample, sampleAddress, sampleLife } from "./sample-origins.ts";
 
 /** A machine of a family, with the names that lead to it. */
 interface Member {
@@ -21,16 +21,18 @@ interface Member {
   readonly fingerprints: Fingerprints;
 }
 
-const life = "life";
-
-export function sampleAddress({ src }: ActorRecord): Address {
-  return src.length === 0 ? "sample" : `sample/${life}.${src.map(() => 1).join("/")}`;
-}
-
 /** Each record is valid only until the next one is read. */
-export async function* plannedRecords(target: string, code: CheckedCode): AsyncGenerator<ActorRecord> {
-  const models = withChildren([await loadModel(target, { cwd: process.cwd(), willRun: true })]);
+export async function* plannedRecords(target: string, code: CheckedCode): AsyncGenerator<Sample> {
   const members = [...membersOf({ machine: code.machine, src: [], fingerprints: [] }, [])];
+  const options = { cwd: process.cwd(), willRun: true };
+  const root = await loadModel(target, options);
+  // In a whole file, a model replaces its machine, as for `quorate coverage`.
+  const written = (await loadModels(target.slice(0, target.lastIndexOf("#")), options)).filter(
+    ({ from, model }) => from.isModel && members.some(({ machine }) => shapeOf(machine) === shapeOf(model.machine)),
+  );
+  const ownOf = (loaded: LoadedModel): LoadedModel | undefined =>
+    written.find(({ model }) => shapeOf(model.machine) === shapeOf(loaded.model.machine));
+  const models = withChildren([root]).map((loaded) => (loaded.from.isModel ? loaded : (ownOf(loaded) ?? loaded)));
   for (const loaded of models) {
     const tests = testsOf(loaded);
     // The generator has loaded its own copy of each machine.
@@ -54,12 +56,8 @@ function testsOf(loaded: LoadedModel): readonly PlanTest[] {
   return planWithSearch(model, { routes }).tests;
 }
 
-function* recordsOf(
-  { input, steps }: PlanTest,
-  { src, fingerprints }: Member,
-  code: CheckedCode,
-): Generator<ActorRecord> {
-  const record = { ...newRecord(life, "sample", src), fingerprints };
+function* recordsOf({ input, steps }: PlanTest, { src, fingerprints }: Member, code: CheckedCode): Generator<Sample> {
+  const record: Sample = { ...newRecord(sampleLife, "sample", src), fingerprints };
   let now = epochMs;
   const open = (): Step => openDetached(code, sampleAddress(record), record, now);
   const advance = (until: number): void => {
@@ -83,6 +81,7 @@ function* recordsOf(
       : open().endChild(child.seq, { status: "error", value: pack(outcome.error) }, now);
   };
   try {
+    record.origin = originOf(record, input, code);
     yield open().begin(input, now).record;
     for (const step of steps) {
       if (record.status !== "active") return;

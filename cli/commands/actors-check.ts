@@ -1,5 +1,5 @@
 /** `quorate actors check`: loads the code of a kind, and reports the stored actors or samples that it cannot continue. */
-import { existsSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
 import type { AnyStateMachine } from "xstate";
 import { type CheckedCode, unhandledInvokes, type Verdict } from "#actors/calls/check";
@@ -9,6 +9,7 @@ import type { DurableOptions, Migrate } from "#actors/types";
 import { UsageError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
 import { messageOf } from "#common/realms";
+import { isModel } from "#coverage/engine/model";
 import { importModule } from "#coverage/project/loader/modules";
 import { showValue, valueJson } from "#services/rpc/values/value-text";
 import { withBlockedUserCode, withUserCode } from "../charts/user-code.ts";
@@ -21,8 +22,25 @@ export interface CheckFlags {
   readonly json?: true;
 }
 
+type Exports = Readonly<Record<string, unknown>>;
+
+const machineIn = (exported: unknown): unknown => (isModel(exported) ? exported.machine : exported);
+
+/** Returns the exports of the file from which a model has imported its machine. Each load makes its own copy of that. */
+async function exportsBeside(
+  { id }: AnyStateMachine,
+  imports: readonly string[],
+  load: (path: string) => Promise<Exports>,
+): Promise<Exports> {
+  for (const path of imports) {
+    const exported = await load(path);
+    if (Object.values(exported).some((one) => isMachine(one) && one.id === id)) return exported;
+  }
+  return {};
+}
+
 /**
- * Returns the machine of a file, with the file's exports for migrations and the index.
+ * Returns the machine of a file or of its model, with the exports for migrations and the index.
  * @param storedKinds chooses among several machines. Without it, the one that is no child is chosen.
  */
 export async function loadCode(
@@ -33,12 +51,15 @@ export async function loadCode(
 ): Promise<CheckedCode & { readonly target: string }> {
   const [, file = target, name] = /^(.+)#([^#]*)$/s.exec(target) ?? [];
   if (!existsSync(file)) throw new UsageError(`there is no file ${showValue(file)}`);
-  const exported = await withUserCode(target, terminal, () =>
-    importModule(resolve(file), { mode: "production" }).catch((cause: unknown) => {
-      throw new QuorateError("CONFIG", `${showValue(file)} cannot be loaded: ${messageOf(cause)}`, { cause });
-    }),
-  );
-  const all = [...new Set((name === undefined ? Object.values(exported) : [exported[name]]).filter(isMachine))];
+  const load = (path: string, files?: Set<string>): Promise<Exports> =>
+    withUserCode(target, terminal, () =>
+      importModule(resolve(path), { mode: "production", ...(files && { files }) }).catch((cause: unknown) => {
+        throw new QuorateError("CONFIG", `${showValue(path)} cannot be loaded: ${messageOf(cause)}`, { cause });
+      }),
+    );
+  const files = new Set<string>();
+  const own = await load(file, files);
+  const all = [...new Set((name === undefined ? Object.values(own) : [own[name]]).map(machineIn).filter(isMachine))];
   const kinds = all.length < 2 ? undefined : kind === undefined ? await storedKinds?.() : [kind];
   const isChosen = (one: AnyStateMachine): boolean =>
     kinds?.includes(one.id) ?? !all.some((other) => other !== one && familyOf(other).has(one));
@@ -47,13 +68,17 @@ export async function loadCode(
   if (machine === undefined || others.length > 0)
     throw new UsageError("select one machine of the file with FILE#EXPORT");
   checkMachine(machine);
+  const imports = [...files].filter((path) => path !== realpathSync(file) && /\.[cm]?[jt]sx?$/.test(path));
+  const exported = Object.values(own).includes(machine)
+    ? own
+    : { ...(await exportsBeside(machine, imports, load)), ...own };
   const { version, migrate, migrateChildren } = exported;
   checkChildMigrations(machine, migrateChildren);
   if (version === undefined ? (migrate ?? migrateChildren) !== undefined : !Number.isSafeInteger(version))
     throw new UsageError(`${showValue(file)} must export version as a whole number`);
   for (const invoke of unhandledInvokes(machine)) terminal.err(`warning: ${invoke}, so its error ends the actor\n`);
   return {
-    target: `${file}#${name ?? Object.keys(exported).find((one) => exported[one] === machine)}`,
+    target: `${file}#${name ?? Object.keys(own).find((one) => machineIn(own[one]) === machine)}`,
     machine,
     index: typeof exported["index"] === "function" ? (exported["index"] as DurableOptions["index"]) : undefined,
     version: version as number | undefined,
@@ -99,6 +124,6 @@ export async function checkSampleFile(
   if (before > 0) await report(checkSamples(samples, code), flags, terminal);
   if (flags.update !== true) return;
   await withBlockedUserCode(target, flags, terminal, () => addSamples(samples, code.target, code));
-  if (samples.size > before) writeSamples(file, samples);
+  writeSamples(file, samples);
   terminal.err(`${showValue(file)} has ${samples.size} samples, of which ${samples.size - before} are new\n`);
 }

@@ -35,7 +35,7 @@ interface State {
   readonly config: Record<string, unknown>;
 }
 
-function mixed(hash: number, text: string): number {
+export function mixed(hash: number, text: string): number {
   let next = hash;
   for (const character of text) next = (Math.imul(next, 31) + character.charCodeAt(0)) >>> 0;
   return next;
@@ -45,7 +45,11 @@ const mix = (name: string, fuel?: (left: number) => number): unknown =>
   assign((({ context, event }: Args) => ({
     hash: mixed(
       context.hash,
-      JSON.stringify([name, event["type"], event["output"], (event["error"] as Error | undefined)?.message]),
+      // A prime marks the id of a state that a later edition has renamed.
+      JSON.stringify([name, event["type"], event["output"], (event["error"] as Error | undefined)?.message]).replace(
+        "'",
+        "",
+      ),
     ),
     fuel: fuel?.(context.fuel) ?? context.fuel,
   })) as never);
@@ -77,7 +81,8 @@ function childMachine(world: World, delay: () => number): AnyStateMachine {
   } as never);
 }
 
-export function generateMachine(seed: number, world: World): AnyStateMachine {
+/** A child machine costs several commits for each start, so a large sample has fewer of them. */
+export function generateMachine(seed: number, world: World, { maxDepth = 3, childPercent = 26 } = {}): AnyStateMachine {
   const below = numbers(seed);
   const chance = (percent: number): boolean => below(100) < percent;
   const pick = <T>(items: readonly T[]): T => items[below(items.length)] as T;
@@ -90,7 +95,7 @@ export function generateMachine(seed: number, world: World): AnyStateMachine {
     const config: Record<string, unknown> = { id };
     states.push({ id, config });
     if (depth > 0) targets.push(id);
-    if (depth > 0 && !isRegion && (depth >= 3 || chance(50))) return config;
+    if (depth > 0 && !isRegion && (depth >= maxDepth || chance(50))) return config;
     const isParallel = !isRegion && chance(40);
     const names = ["z", "y", "x"].slice(0, 2 + below(2));
     const children = Object.fromEntries(names.map((name) => [name, build(id + name, depth + 1, isParallel)]));
@@ -149,7 +154,7 @@ export function generateMachine(seed: number, world: World): AnyStateMachine {
     if (chance(25)) {
       const input = ({ context }: Args): string => `${id} ${context.hash}`;
       config["invoke"] = { src: "task", input, onDone: outer(id), ...(chance(90) && { onError: outer(id) }) };
-    } else if (chance(26)) {
+    } else if (chance(childPercent)) {
       config["invoke"] = {
         id,
         src: "child",

@@ -73,7 +73,7 @@ it("a search reads only its hits, and leaves out an actor that has lost the term
     return store.get(key);
   });
   const reader = durable(machine, { store: { ...store, get }, name, index });
-  // The first search of an object also reads the seal.
+  // A search also reads the seal.
   expect([(await idsOf({ actors: reader }, "bob")).length, get.mock.calls.length]).toEqual([39, 41]);
 });
 

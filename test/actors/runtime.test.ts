@@ -48,14 +48,14 @@ describe("a message from a child that is delivered twice (A7)", () => {
     ],
     [
       "is dropped if a successor runs",
-      { children: [childOf(1, { state: "stopping" }), childOf(2)] },
+      { children: [childOf(1, { state: "stopping" }), childOf(2, { isInvoked: false })] },
       {},
       0,
       "has taken its id",
     ],
     [
       "is taken if the child has started its successor",
-      { children: [childOf(1, { state: "stopping" }), childOf(2, { startedBy: kid })] },
+      { children: [childOf(1, { state: "stopping" }), childOf(2, { isInvoked: false, startedBy: kid })] },
       {},
       1,
       "",

@@ -1,7 +1,7 @@
 /** What the tests of durable actors share: a test cluster, workers that end with their test, and faulty commits. */
 import { isDeepStrictEqual } from "node:util";
 import { onTestFinished, vi } from "vitest";
-import { type AnyStateMachine, createMachine, fromPromise } from "xstate";
+import { type AnyEventObject, type AnyStateMachine, createMachine, fromPromise } from "xstate";
 import { Call } from "#actors/storage/call";
 import { post, resolveFailing } from "#actors/storage/operations";
 import { Records } from "#actors/storage/records";
@@ -14,6 +14,9 @@ import { patience } from "#test/support/test-cluster";
 
 export const ensemble = "actors";
 export const day = 86_400_000;
+
+/** The type of a value whose shape varies between the cases of a test. */
+export type Loose = AnyEventObject[string];
 
 /** Decides what becomes of a commit. `keys` are the keys that it puts. */
 export type Interceptor = (send: () => Promise<unknown>, keys: readonly string[]) => Promise<unknown>;

@@ -34,6 +34,7 @@ function check(text: string, ...flags: string[]) {
 
 beforeAll(() => {
   mkdirSync(join(directory, "node_modules"));
+  symlinkSync(root, join(directory, "node_modules/quorate"), "junction");
   symlinkSync(join(root, "node_modules/xstate"), join(directory, "node_modules/xstate"), "junction");
   check(source, "--update");
 });
@@ -67,6 +68,32 @@ it("keeps the old samples beside those of a migration, which then cannot be drop
   ]);
   expect([check(next).status, check(source).status]).toEqual([1, 1]);
 });
+
+it.each(["ticket.mjs", "ticket.model.mjs"])(
+  "takes the input from the model in %s, and the version from the machine's file",
+  (file) => {
+    const model = `import { defineModel } from "quorate/coverage";
+export const model = defineModel(ticket, { input: { customer: { name: "Ann" } } });`;
+    const run = (fields: string, more: string, ...flags: string[]) => {
+      const machine = `import { createMachine } from "xstate";
+const made = (input) => ({ ...input, ${fields} });
+export const ticket = createMachine({ id: "ticket", context: ({ input }) => made(input), on: { PING: {} } });
+${more}`;
+      writeFileSync(join(directory, file), `import { ticket } from "./ticket.mjs";\n${model}`);
+      writeFileSync(join(directory, "ticket.mjs"), file === "ticket.mjs" ? machine + model : machine);
+      const args = [join(root, bin.quorate), "actors", "check", file, "--samples", `${file}.samples`, ...flags];
+      const { status, stdout } = spawnSync(process.execPath, args, { cwd: directory, encoding: "utf8" });
+      return [status, stdout];
+    };
+    const migration = `export const version = 2;
+export const migrate = ({ value, context }) => ({ value, context: { ...context, greeting: context.customer.name } });`;
+    expect([run("", "", "--update"), run('greeting: ""', ""), run('greeting: ""', migration)]).toEqual([
+      [0, ""],
+      [1, expect.stringContaining('"greeting"')],
+      [0, expect.stringContaining("can continue")],
+    ]);
+  },
+);
 
 it("does not pass without samples", () => {
   expect(check(source, "--samples", "missing")).toEqual({ status: 2, text: expect.stringContaining("--update") });

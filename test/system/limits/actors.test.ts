@@ -7,7 +7,7 @@ import { diagnose } from "#actors/storage/diagnosis";
 import { type Drop, drop } from "#actors/storage/drops";
 import { addJob, type Job, markFailing, newRecord } from "#actors/storage/actor-record";
 import { compareSent, noteSent, printOf } from "#actors/worker/sent-events";
-import { at } from "#api/actors";
+import { at, durable } from "#api/actors";
 import {
   all,
   day,
@@ -79,6 +79,21 @@ limit("terms of an actor", async (probe) => {
   await probe.past(actors.start("b"));
   terms = ["é".padEnd(probe.figure(1))];
   await probe.past(actors.start("b"), probe.figure(1));
+});
+
+limit("actors whose terms a process compares", async (probe) => {
+  let other = "";
+  const index = ({ context }: { context: { id: string } }): string[] => [context.id === other ? "new" : "old"];
+  const kind = machineOf({ context: ({ input }: { input: string }) => ({ id: input }) });
+  const { actors, store, name } = await processOf(cluster(), kind, { index });
+  const ids = Array.from({ length: probe.figure() + 1 }, (_, n) => String(n).padStart(5, "0"));
+  await Promise.all(ids.map((id) => actors.start(id, { input: id })));
+  const search = (changed = ""): Promise<unknown> => {
+    other = changed;
+    return durable(kind, { store, name, index }).list({ index: "none" }).toArray();
+  };
+  await expect(search(ids.at(-2))).rejects.toMatchObject({ code: "ACTOR_MISMATCH" });
+  await probe.at(search(ids.at(-1)));
 });
 
 limit("microsteps of a step", async (probe) => {

@@ -1,6 +1,8 @@
 /** The breaks of the invariants in docs/internals/ACTORS.md. */
 import type { Break } from "./break.ts";
 
+const deployments = "test/actors/law/deployments.sim.test.ts";
+
 export const actors: readonly Break[] = [
   {
     rule: "A1",
@@ -203,7 +205,7 @@ export const actors: readonly Break[] = [
   {
     rule: "A11",
     what: "a process without the index starts an actor",
-    edit: ["actors/runtime.ts", "await admit?.();", ";"],
+    edit: ["actors/runtime.ts", "await admit?.()", "undefined"],
     test: "test/actors/calls/list.test.ts",
   },
   {
@@ -211,5 +213,67 @@ export const actors: readonly Break[] = [
     what: "a process without the index makes a step",
     edit: ["actors/step/terms.ts", "throw new MissingIndexError(address, record);", "return;"],
     test: "test/actors/index.test.ts",
+  },
+  {
+    rule: "A12",
+    what: "an actor goes on without a field of an inner literal",
+    edit: ["actors/step/context-fields.ts", "isNoted || path.length === 1", "path.length === 1"],
+    test: deployments,
+  },
+  {
+    rule: "A12",
+    what: "a step makes a NaN",
+    edit: ["actors/step/step.ts", "if (jobsBefore !== undefined) this.#checkNumbers(event, jobsBefore);", ""],
+    test: deployments,
+  },
+  {
+    rule: "A12",
+    what: "the check of samples misses the field of a helper",
+    edit: ["cli/charts/sample-origins.ts", "if (lacking.length === 0) return {};", "return {};"],
+    test: "test/cli/charts/sample-origins.test.ts",
+  },
+  {
+    rule: "A12",
+    what: "a stored outcome loses its classes in silence",
+    edit: ["actors/worker/effects.ts", "lost.length > 0", "false"],
+    test: deployments,
+  },
+  {
+    rule: "A12",
+    what: "a history forgets a state that is gone",
+    edit: [
+      "actors/step/remembered.ts",
+      "if (now === null) return [];",
+      "if (now === null || nodeById(machine, now ?? id) === undefined) return [];",
+    ],
+    test: deployments,
+  },
+  {
+    rule: "A12",
+    what: "a search trusts the seal without comparing terms",
+    edit: [
+      "actors/calls/index-guard.ts",
+      "this.#compared !== undefined && this.#compared.revision === seal.revision",
+      "true",
+    ],
+    test: deployments,
+  },
+  {
+    rule: "A12",
+    what: "former code overwrites the terms that migrateAll has changed",
+    edit: ["actors/storage/records.ts", "await this.checkRevision?.(address, change.record);", ";"],
+    test: "test/actors/calls/list.test.ts",
+  },
+  {
+    rule: "A12",
+    what: "a higher version starts a stopped invoke again",
+    edit: ["actors/step/step.ts", "|| one.isInvoked", ""],
+    test: deployments,
+  },
+  {
+    rule: "A12",
+    what: "a cancelled after comes back",
+    edit: ["actors/step/step.ts", "this.#cancelled.add(id);", ""],
+    test: deployments,
   },
 ];
