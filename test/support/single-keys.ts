@@ -5,11 +5,13 @@ const missing = (): never => {
   throw new Error("this fake has only the calls for single keys");
 };
 
-type Others = "touch" | "snapshot" | "getMany" | "list" | "clear" | "watch" | "mirror" | "atomic" | "transaction";
+type Others =
+  "keepAlive" | "touch" | "snapshot" | "getMany" | "list" | "clear" | "watch" | "mirror" | "atomic" | "transaction";
 type Locks = "session" | "lock" | "acquire" | "election" | "semaphore" | "counter";
 
 export const onlySingleKeys: Pick<EnsembleClient<never>, Others | Locks> = {
   ...{
+    keepAlive: missing,
     touch: missing,
     snapshot: missing,
     getMany: missing,
