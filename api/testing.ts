@@ -40,6 +40,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
     heal: () => cluster.heal(),
     loseNextReply: (client) => cluster.loseNextReply(client),
     advance: (ms) => cluster.advance(ms),
+    idle: (limits) => cluster.idle(limits),
     stop: () => cluster.stop(),
     [Symbol.asyncDispose]: () => cluster.stop(),
   };

@@ -84,6 +84,11 @@ const actor = {
   name: text("The kind of actor: the `name` of `durable`, or the machine's id."),
   id: text("The id of the actor."),
 };
+const encodingOf = (field: string): Schema => ({
+  type: "string",
+  enum: ["json", "tagged"],
+  description: `How \`${field}\` is encoded in this request. Default: \`json\`.`,
+});
 const actorSummary = {
   id: actor.id,
   status: text("`active`, `done`, `error` or `stopped`."),
@@ -195,6 +200,11 @@ export const callSchemas = {
     ),
     reply: open({}),
   },
+  touch: {
+    summary: "Gives an entry a new expiry, and keeps its value and version. An absent key is `PRECONDITION_FAILED`.",
+    request: request({ key, ttlMs }),
+    reply: open({}),
+  },
   list: {
     summary:
       "Reads a page of entries, in the order of their keys. Each page is read separately, so several pages do not form a snapshot.",
@@ -273,6 +283,11 @@ export const callSchemas = {
     request: request({ name: text("The name of the counter.") }),
     reply: open({}),
   },
+  "actor-start": {
+    summary: "Stores the start of a durable actor, unless it exists. A worker makes its first step later.",
+    request: request(actor, { input: { description: "The machine's input." }, type: encodingOf("input"), guard }),
+    reply: open({ isNew: { type: "boolean", description: "False if the actor existed." } }, warned),
+  },
   "actor-send": {
     summary: "Stores an event for a durable actor. A worker applies it later.",
     request: request(
@@ -283,14 +298,7 @@ export const callSchemas = {
           description: "The XState event, which may have any fields besides `type`.",
         },
       },
-      {
-        once,
-        type: {
-          type: "string",
-          enum: ["json", "tagged"],
-          description: "How `event` is encoded in this request. Default: `json`.",
-        },
-      },
+      { once, type: encodingOf("event"), guard },
     ),
     reply: open({}, warned),
   },

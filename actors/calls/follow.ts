@@ -5,7 +5,7 @@ import { QuorateError } from "#common/errors";
 import type { Call } from "../storage/call.ts";
 import { actorFinished, checkedVerdict, describeActor, noSuchActor } from "../errors.ts";
 import type { Address } from "../storage/keys.ts";
-import { type ActorRecord, stepCount, unlessExpired } from "../storage/actor-record.ts";
+import { type ActorRecord, isUnstarted, stepCount, unlessExpired } from "../storage/actor-record.ts";
 import { recordOf, type Records } from "../storage/records.ts";
 import type { Runtime } from "../runtime.ts";
 
@@ -53,6 +53,7 @@ export async function waitFor(
     call.hasTimeout ? call.leftMs : undefined,
   )) {
     if (record === undefined) throw noSuchActor(address);
+    if (isUnstarted(record)) continue;
     // With a `keepMs` of 0 the last snapshot has expired when it arrives, and it still counts.
     const { snapshot } = runtime.open(address, record);
     if (checkedVerdict("the condition of waitFor", condition(snapshot))) return snapshot;
@@ -84,6 +85,7 @@ export async function* watchSnapshots(
       if (isFirst && unlessExpired(record, runtime.now) === undefined) throw noSuchActor(address);
       isFirst = false;
       if (record === undefined || record.status === "stopped") return;
+      if (isUnstarted(record)) continue;
       if (unread.push(record) > maxUnread) unread.shift();
       wake?.();
       if (record.status !== "active") return;

@@ -4,7 +4,7 @@ import { formatArgument } from "#services/rpc/arguments";
 import type { CallOptions, ListOptions } from "#services/types/public-types";
 import { describeActor, NewerActorError } from "../errors.ts";
 import { type Address, addressIn } from "../storage/keys.ts";
-import { type ActorRecord, unlessExpired } from "../storage/actor-record.ts";
+import { type ActorRecord, ifStarted, unlessExpired } from "../storage/actor-record.ts";
 import { type Listed, recordOf, type Records } from "../storage/records.ts";
 import { readSeal } from "../storage/seal.ts";
 import { checkTerm } from "../step/terms.ts";
@@ -101,7 +101,7 @@ export async function hasAllTerms(
   let count = 0;
   for await (const hit of allActors(records, { ...(next && { next }), limit, onNewer: () => (count += 1) })) {
     count += 1;
-    if (unlessExpired(hit.record, records.clock.wall()) === undefined) continue;
+    if (ifStarted(hit.record, records.clock.wall()) === undefined) continue;
     const stored = hit.record.terms;
     const missing = (termsOf(hit) ?? stored ?? [term]).filter((one) => stored?.includes(one) !== true);
     if (missing.includes(term)) throw couldMiss(hit, term);

@@ -1,10 +1,12 @@
 /** The references that a durable actor's code gets in place of XState's live actors. */
 import type { AnyEventObject } from "xstate";
 import { runningRef, withParent } from "#common/xstate-internals";
+import { invalid } from "#services/rpc/arguments";
 import { notDurable } from "../errors.ts";
 import { type Address, childAddress, parentOf } from "../storage/keys.ts";
 import { type ActorRecord, type Packed, stateText } from "../storage/actor-record.ts";
 import { addressOf, unpack } from "../storage/values.ts";
+import { runningStepTime } from "./step-time.ts";
 
 export interface Ref {
   readonly [addressOf]: Address;
@@ -43,7 +45,11 @@ export class Refs {
 
   /** Turns an object into the reference for an address. */
   adopt<T extends { readonly id: string }>(address: Address, object: T): Ref {
-    const observe = (): undefined => (this.isBuiltIn ? undefined : this.#refuse("reads the snapshot of another actor"));
+    const observe = (): undefined => {
+      if (this.isBuiltIn) return undefined;
+      if (runningStepTime() !== undefined) return this.#refuse("reads the snapshot of another actor");
+      throw invalid(`a reference has no snapshot: read a child with get(id, { child: ${JSON.stringify(object.id)} })`);
+    };
     const ref = Object.assign(object, {
       [addressOf]: address,
       send: (event: AnyEventObject) => this.#send(address, event),

@@ -4,10 +4,10 @@ import { rootEnsemble } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
 import type { EnsembleName, NodeName } from "#protocol/identifiers";
 import type { Bus } from "#protocol/ports";
-import type { ClientOptions, QuorateClient, QuorateNode } from "#services/types/public-types";
+import type { CallOptions, ClientOptions, QuorateClient, QuorateNode } from "#services/types/public-types";
 import type { Settings } from "#protocol/settings";
 import { untilReady } from "#services/node/join-cluster";
-import { checkName, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
+import { checkName, checkOptions, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { assembleClient } from "../wiring/assemble-client.ts";
@@ -141,6 +141,25 @@ export class InProcessCluster {
       // The others begin their search again, because the time for which they had set their timers has moved.
       for (const { worker } of all) if (!workers.includes(worker)) void worker.hold();
       for (const { worker } of all) worker.release();
+    }
+  }
+
+  async idle(options?: CallOptions): Promise<void> {
+    const timeoutMs = checkOptions(options, this.#electionsMs());
+    const deadlineMs = this.#clock.now() + timeoutMs;
+    for (;;) {
+      this.#requireRunning();
+      const workers = [...this.#workers].flatMap(([{ name }, set]) => (this.#reachesMajority(name) ? [...set] : []));
+      // A commit can move a job into a range of keys that was read before.
+      const marks = workers.map(({ commitMark }) => commitMark);
+      const busy = (await Promise.all(workers.map((worker) => worker.busyActor()))).find(Boolean);
+      const isSteady = workers.every(({ commitMark }, at) => commitMark !== undefined && commitMark === marks[at]);
+      if (busy === undefined && isSteady) return;
+      if (options?.signal?.aborted === true)
+        throw new QuorateError("CANCELLED", "the wait for idle workers was cancelled");
+      if (this.#clock.now() >= deadlineMs)
+        throw new QuorateError("TIMEOUT", `${busy ?? "an actor"} still has a due or running job after ${timeoutMs} ms`);
+      await new Promise<void>((resolve) => this.#clock.setTimer(resolve, leaderPollMs));
     }
   }
 

@@ -1,6 +1,7 @@
 /** The public types of `quorate/testing`. */
 import type { Optional } from "#common/options";
 import type {
+  CallOptions,
   ClientOptions,
   Modifier,
   QuorateClient,
@@ -68,6 +69,12 @@ export interface TestCluster extends AsyncDisposable {
    * @throws QuorateError UNAVAILABLE if an ensemble has no leader. The time then stays as it is.
    */
   advance(ms: number): Promise<void>;
+  /**
+   * Waits until the running workers of durable actors have done all effects, events and timers that are due, and all that
+   * follow from those. A later timer or retry needs `advance`.
+   * @throws QuorateError TIMEOUT, which names an actor, after `timeoutMs`. Default: the setting `requestTimeoutMs`.
+   */
+  idle(options?: CallOptions): Promise<void>;
   /** Closes all clients of this cluster, ends its nodes and discards their data. Safe to call twice. */
   stop(): Promise<void>;
 }

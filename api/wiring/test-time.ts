@@ -1,13 +1,17 @@
 /** Lets durable actors follow the time of a cluster of `quorate/testing`. Neither of the two imports the other. */
 import type { Clock } from "#protocol/ports";
 
-/** What `advance` needs of a worker. */
+/** What `advance` and `idle` need of a worker. */
 export interface TimedWorker {
   /** Resolves when the worker makes no step by itself any more. */
   hold(): Promise<void>;
   /** Resolves when all that is due has been stored. */
   catchUp(): Promise<void>;
   release(): void;
+  /** Changes with each commit of the worker, and is undefined during one. */
+  readonly commitMark: number | undefined;
+  /** Describes an actor with a job that is due or running. */
+  busyActor(): Promise<string | undefined>;
 }
 
 export interface TestTime {

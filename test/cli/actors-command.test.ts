@@ -77,6 +77,33 @@ it("lists, shows, sends to and deletes actors, whose ids and contexts stay text"
   expect(await one.keys()).toEqual([expect.stringMatching(/^once/), expect.stringMatching(/^sent/)]);
 });
 
+it("starts an actor with an input, and shows what its history states remember", async () => {
+  const machine = createMachine({
+    id: "m",
+    context: ({ input }) => ({ input }),
+    initial: "running",
+    states: {
+      running: { initial: "a", on: { PAUSE: "paused" }, states: { a: {}, last: { type: "history" } } },
+      paused: {},
+    },
+  });
+  const one = await processOf(cluster(), machine);
+  expect(await actors("start", one.name, "a", '{"total":30}')).toEqual({
+    code: 0,
+    out: "stored: a worker starts the actor\n",
+    err: expect.stringContaining("no process has run the kind"),
+  });
+  await json("send", one.name, "a", "PAUSE");
+  expect(await json("list", one.name)).toMatchObject([{ id: "a", state: "", jobs: 2 }]);
+  one.work();
+  await cluster().idle();
+  expect(await json("start", one.name, "a")).toEqual([{ isNew: false }]);
+  expect(await json("get", one.name, "a")).toMatchObject([
+    { state: "paused", context: { input: { total: 30 } }, remembered: { "m.running.last": ["m.running.a"] } },
+  ]);
+  expect((await actors("get", one.name, "a")).out).toMatch(/^history +m.running.last remembers m.running.a$/m);
+});
+
 it("skip warns that the state of a promise takes onError", async () => {
   const charge = fromPromise(() => Promise.reject(new Error("no bank")));
   const machine = setup({ actors: { charge } }).createMachine({ invoke: { src: "charge", onError: {} } });
@@ -190,6 +217,7 @@ it.each([
   [["list", "--failing"], 2, "need a kind"],
   [["send", "order", "a", "{type:PAY}"], 2, "no valid JSON"],
   [["send", "order", "a", "{}"], 2, "an event is an object with a type"],
+  [["start", "order", "a", "{total:30}"], 2, "no valid JSON"],
   [["get", "order", ""], 2, "the id"],
   [["check", "missing.ts"], 2, "there is no file"],
 ])("%j fails with %i", async (args, code, text) => {

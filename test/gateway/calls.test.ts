@@ -44,6 +44,14 @@ describe("keys", () => {
     expect(await ask("get", { key: "brief" })).toEqual({ entry: null });
   });
 
+  it("get a new expiry from touch, and keep their version", async () => {
+    const { version } = await ask("put", { key: "touched", value: 1, ttlMs: 600_000 });
+    expect(await ask("touch", { key: "touched", ttlMs: 6_000_000 })).toEqual({});
+    await cluster().advance(700_000);
+    expect(await ask("get", { key: "touched" })).toMatchObject({ entry: { value: 1, version } });
+    expect(await ask("touch", { key: "absent", ttlMs: 1000 })).toEqual(refusal("PRECONDITION_FAILED"));
+  });
+
   it.each([
     [Buffer.of(0, 255), { type: "bytes", value: "AP8=" }],
     [{ at: new Date(0) }, { type: "tagged", value: { at: { $date: "1970-01-01T00:00:00.000Z" } } }],
@@ -211,6 +219,19 @@ it("an event reaches a durable actor once", async () => {
   stop.abort();
   await worker;
   expect((await ask("actor-get", actor)).actor).toMatchObject({ id: "t/1", context: { sum: 4 }, jobs: [] });
+});
+
+it("an actor is started once, with its input, and only under a lock that is held", async () => {
+  const boxes = durable(createMachine({ id: "box", context: ({ input }) => ({ input }) }), { store });
+  const { lock: guard } = await ask("acquire", { name: "scheduler", ttlMs: 600_000 });
+  const start = (id: string, input: unknown) => ask("actor-start", { name: "box", id, input, type: "tagged", guard });
+  const date = { $date: "1970-01-01T00:00:00.000Z" };
+  expect([await start("a", date), await start("a", 2)]).toEqual([{ isNew: true }, { isNew: false }]);
+  expect((await ask("actor-get", { name: "box", id: "a" })).actor).toMatchObject({ jobs: [{ name: "xstate.init" }] });
+  await ask("release", { lock: guard });
+  const late = [await start("b", 1), await ask("actor-send", { name: "box", id: "a", event: { type: "A" }, guard })];
+  expect(late).toEqual([refusal("LOCK_LOST"), refusal("LOCK_LOST")]);
+  expect((await boxes.start("a")).context).toEqual({ input: new Date(0) });
 });
 
 it.each<[string, object | string, string]>([

@@ -30,6 +30,7 @@ const requests: Record<CallName, object> = {
   ...{ delete: { key }, list: { prefix: key }, changes: { prefix: key }, commit: { writes: [{ key, value }] } },
   ...{ acquire: { name, ttlMs: 3000 }, renew: { lock }, release: { lock }, add: { name } },
   ...{ "actor-send": { name, id: key, event: { type: "A" } }, "actor-get": { name, id: key } },
+  ...{ touch: { key, ttlMs: 3000 }, "actor-start": { name, id: key } },
   "actor-list": { name, index: key },
 };
 const request = fc.constantFrom(...Object.entries(requests)).map(([call, fields]) => {

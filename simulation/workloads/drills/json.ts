@@ -164,6 +164,7 @@ export async function jsonActors(attempt: Attempt): Promise<void> {
   const actors = openActors(attempt, playerMachine());
   const address = { name: attempt.id, id: "a" };
   await actors.start("a", { input: 0 });
+  await call("actor-start", { ...address, id: "late", input: 7 });
   attempt.expect("an unknown actor", await call("actor-get", { ...address, id: "b" }), { actor: null });
   const { actor } = await call<Reply>("actor-get", address);
   const changed = attempt.beside(call<Reply>("actor-get", { ...address, cursor: actor?.cursor, waitMs: 300_000 }));
@@ -172,4 +173,5 @@ export async function jsonActors(attempt: Attempt): Promise<void> {
   startWorker(attempt, actors);
   attempt.expect("the awaited context", (await changed).actor?.tagged?.context, { count });
   attempt.expect("the stored context", (await actors.get("a"))?.context, { count: date });
+  attempt.expect("the stored start", (await actors.start("late", { input: 0 })).context, { count: 7 });
 }

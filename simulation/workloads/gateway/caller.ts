@@ -82,6 +82,7 @@ export class Caller {
       create: keys,
       update: keys,
       delete: keys,
+      touch: this.#touchEntries(),
       list: pair,
       commit: pair,
       changes: this.#random.chance(0.5) ? this.#follow() : this.#writeBack(),
@@ -90,6 +91,7 @@ export class Caller {
       release: turns,
       add: this.#useCounters(),
       "delete-counter": this.#deleteCounters(),
+      "actor-start": mailbox,
       "actor-send": mailbox,
       "actor-get": mailbox,
       "actor-list": mailbox,
@@ -148,6 +150,20 @@ export class Caller {
       const reply = await this.#ask<{ total: number }>("add", { name, amount: 0 });
       if (reply.error === undefined && reply.total !== 0 && isSameEra())
         this.#stage.found("counters", `the deleted counter ${name} has the total ${reply.total}`);
+    }
+  }
+
+  async #touchEntries(): Promise<void> {
+    const hourMs = 3_600_000;
+    for (let turn = 0; !this.#stage.isHealed; turn += 1) {
+      await this.#rest(10_000);
+      const isSameEra = this.#stage.sameEra();
+      const key = `touched/${this.client.name}/${turn}`;
+      if ((await this.#ask("create", { key, value: turn, ttlMs: hourMs })).error !== undefined) continue;
+      if ((await this.#ask("touch", { key, ttlMs: 3 * hourMs })).error !== undefined) continue;
+      const reply = await this.#ask<{ entry: { ttlMs?: number } | null }>("get", { key });
+      if (reply.error === undefined && (reply.entry?.ttlMs ?? 0) < 2 * hourMs && isSameEra())
+        this.#stage.found("gateway", `touch: ${key} is ${JSON.stringify(reply.entry)}`);
     }
   }
 

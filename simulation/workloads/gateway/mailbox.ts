@@ -52,6 +52,8 @@ async function fill({ stage, client, random, ask }: JsonProcess, id: string, isS
     }
     await pause(client, 10 + random.exponential(4000));
   }
+  const again = await ask<{ isNew: boolean }>("actor-start", { name, id, input: "other" });
+  if (isSameEra() && again.error === undefined && again.isNew) stage.found("gateway", `actor: ${id} was started twice`);
   const listed = await ask<{ actors: ActorSummary[] }>("actor-list", { name, index: id });
   if (isSameEra() && listed.error === undefined && listed.actors.map((actor) => actor.id).join() !== id)
     stage.found("gateway", `actor: the term ${id} finds ${JSON.stringify(listed.actors)}`);

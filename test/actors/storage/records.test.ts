@@ -116,8 +116,8 @@ it("decides on a job only while the same actor has it", () => {
 });
 
 it.each([
-  [{ format: 4 }, "ok"],
-  [{ format: 5 }, "ACTOR_MISMATCH"],
+  [{ format: 5 }, "ok"],
+  [{ format: 6 }, "ACTOR_MISMATCH"],
   [{ format: undefined }, "CORRUPT"],
   [{ jobs: 1 }, "CORRUPT"],
 ])("reads a record with %j: %s", async (rest, code) => {

@@ -106,6 +106,8 @@ it.each([
     ],
     [write, "add", () => ({ name: key }), () => store.counter(key).add()],
     [write, "acquire", () => ({ name: `${key}1`, ttlMs }), () => store.acquire(`${key}2`)],
+    [write, "touch", () => ({ key, ttlMs }), () => store.touch(key, ttlMs)],
+    [write, "actor-start", () => ({ ...actor, id: "2" }), () => actors(store).start("3")],
     [write, "actor-send", () => ({ ...actor, event: { type: "A" } }), () => actors(store).send("1", { type: "A" })],
   ];
   const version = async (): Promise<string> => (await all.put(key, 0)).version;
