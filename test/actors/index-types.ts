@@ -1,5 +1,6 @@
 /** Right and wrong uses of the types of a machine, which index-types.e2e.test.ts compiles. */
 import { type AnyStateMachine, createMachine, fromPromise, setup, type SnapshotFrom } from "xstate";
+import type { Entry, Transaction } from "quorate";
 import { durable, type DurableKind, type DurableOptions, type EffectPolicy, type Migrate } from "quorate/actors";
 
 const ticket = createMachine({ id: "ticket", context: { agent: "bob" } });
@@ -91,3 +92,16 @@ durable(typed, { store, migrate: ({ value, context }) => ({ value: value === "ol
 durable(typed, { store, migrate: ({ value }) => ({ value, context: { cents: "1" } }) });
 // @ts-expect-error The context lacks a field.
 durable(typed, { store, migrate: ({ value, context }) => ({ value, context: { ...(context as { sum: number }) } }) });
+
+const { isNew, context: started } = await durable(ticket, { store }).start("a", { guard: await store.acquire("lock") });
+export const startedAs: [boolean, string] = [isNew, started.agent];
+export const agent: string | undefined = (await durable(ticket, { store }).get("a"))?.context.agent;
+
+declare const counts: Transaction<number>;
+counts.put<string>("name", "ann");
+// @ts-expect-error Without a type argument, a value has the type of its ensemble.
+counts.put("name", "ann");
+export const name: string | undefined = (await counts.get<string>("name"))?.value;
+// @ts-expect-error The type is never inferred from the result.
+export const guessed: Entry<string> | undefined = await counts.get("name");
+export const entries: (Entry<number> | undefined)[] = await Promise.all(["count"].map(counts.get));
