@@ -59,7 +59,7 @@ const questions: readonly ((outcome: Loose) => unknown)[] = [
   (outcome) => [outcome.cents, outcome.message],
   (outcome) => outcome instanceof Error,
   (outcome) => [outcome instanceof Refused, outcome.isPaid, outcome.host],
-  (outcome) => [outcome.parts?.[0].isPaid, outcome.parts?.[1].currency(), typeof outcome],
+  (outcome) => [outcome.parts?.[0].isPaid, outcome.parts?.[1].currency?.(), typeof outcome],
 ];
 
 /** The configurations are plain data, whose shapes vary too much for XState's types. */

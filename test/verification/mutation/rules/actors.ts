@@ -246,7 +246,7 @@ export const actors: readonly Break[] = [
       "if (now === null) return [];",
       "if (now === null || nodeById(machine, now ?? id) === undefined) return [];",
     ],
-    test: deployments,
+    test: "test/actors/step/restore.test.ts",
   },
   {
     rule: "A12",
@@ -256,7 +256,7 @@ export const actors: readonly Break[] = [
       "this.#compared !== undefined && this.#compared.revision === seal.revision",
       "true",
     ],
-    test: deployments,
+    test: "test/actors/calls/list.test.ts",
   },
   {
     rule: "A12",
@@ -268,7 +268,7 @@ export const actors: readonly Break[] = [
     rule: "A12",
     what: "a higher version starts a stopped invoke again",
     edit: ["actors/step/step.ts", "|| one.isInvoked", ""],
-    test: deployments,
+    test: "test/actors/step/restore.test.ts",
   },
   {
     rule: "A12",
