@@ -46,7 +46,7 @@ export class DeployedRun implements EditionWorld {
   readonly #store: EnsembleClient;
   readonly #session: Session;
   readonly #clock = Object.assign(Object.create(systemClock) as Clock, { wall: () => this.now });
-  readonly #errors: unknown[] = [];
+  readonly #errors: { readonly error: unknown; readonly wasMended: boolean }[] = [];
   /** The effect id of each promise, by its input. */
   readonly #ids = new Map<string, string>();
   #worker!: Runtime;
@@ -139,7 +139,7 @@ export class DeployedRun implements EditionWorld {
     for (;;) {
       const family = await this.#family();
       const errors = this.#errors.splice(0);
-      if (errors[0] !== undefined) await this.#meet(errors[0]);
+      if (errors[0] !== undefined) await this.#meet(errors[0].error, errors[0].wasMended);
       else if (!(await this.#doJob(family))) return family;
     }
   }
@@ -159,8 +159,10 @@ export class DeployedRun implements EditionWorld {
     const { edition } = this;
     const name = `deployed${this.#seed}`;
     const machine = machineOf(this.#seed, this, edition);
+    // A former process can report its refusal after the next release has mended the actor.
+    const wasMended = this.#mended === edition;
     const error = (cause: unknown): void => {
-      if (!hasCode(cause, "INPUT_DROPPED", "ACTOR_FAILED")) this.#errors.push(cause);
+      if (!hasCode(cause, "INPUT_DROPPED", "ACTOR_FAILED")) this.#errors.push({ error: cause, wasMended });
     };
     const reporter = { error, warn: error, log: error };
     const index: DurableOptions["index"] = ({ context }) => [termOf(edition, context.hash)];
@@ -178,12 +180,12 @@ export class DeployedRun implements EditionWorld {
   }
 
   /** Throws the error unless the code has given cause for it. */
-  async #meet(error: unknown): Promise<void> {
+  async #meet(error: unknown, wasMended = this.#mended === this.edition): Promise<void> {
     if (!hasCode(error, "ACTOR_MISMATCH", "STEP_FAILED")) throw error;
     const { message } = error;
     const lacksClass = !this.#hasClasses && message.includes("option classes");
     const lacksTerms = this.#hasOldTerms && message.includes("migrateAll");
-    if (!message.includes(planned) && !lacksClass && !lacksTerms && this.#mended === this.edition) throw error;
+    if (!message.includes(planned) && !lacksClass && !lacksTerms && wasMended) throw error;
     this.refusals.push(message);
     if (message.includes(planned)) return;
     this.#hasClasses ||= lacksClass;

@@ -105,7 +105,13 @@ export function machineOf(seed: number, world: EditionWorld, edition: Edition = 
     if (invoke !== undefined) endings.push(stopChild(invoke.id ?? `0.${named(id)}`));
     for (const transition of own) {
       transition["target"] &&= `#${named(transition["target"].slice(1))}`;
-      transition["actions"] = [transition["actions"], count, endings[below(8)] ?? []].flat();
+      const ending = endings[below(8)];
+      // In XState a PING can end a child before the same step stops it. A durable child gets it later (A7).
+      transition["actions"] = [
+        transition["actions"],
+        count,
+        transition === on[`PING ${id}`] ? [] : (ending ?? []),
+      ].flat();
     }
     if (invoke?.src === "task") for (const one of [invoke.onDone, invoke.onError]) one?.actions.push(question());
     for (const [at, ending] of endings.entries()) on[`END ${id} ${at}`] = { actions: [ending, count] };
