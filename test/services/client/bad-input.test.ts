@@ -127,6 +127,7 @@ const storeCalls: Readonly<Record<string, readonly Kind[]>> = {
   safeDelete: ["key", "version", "options"],
   settle: ["key", "options"],
   session: ["options"],
+  keepAlive: ["key", "value", "options"],
   acquire: ["key", "options"],
   list: ["selector", "options"],
   clear: ["selector", "options"],
