@@ -4,10 +4,10 @@ import { rootEnsemble } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
 import type { EnsembleName, NodeName } from "#protocol/identifiers";
 import type { Bus } from "#protocol/ports";
-import type { ClientOptions, QuorateClient, QuorateNode } from "#services/types/public-types";
+import type { CallOptions, ClientOptions, QuorateClient, QuorateNode } from "#services/types/public-types";
 import type { Settings } from "#protocol/settings";
 import { untilReady } from "#services/node/join-cluster";
-import { checkName, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
+import { checkName, checkOptions, formatArgument, formatNumber, invalid } from "#services/rpc/arguments";
 import { MemoryDisk } from "#services/storage/disk/memory-disk";
 import { MemoryNetwork } from "#transport/memory-bus";
 import { assembleClient } from "../wiring/assemble-client.ts";
@@ -19,7 +19,7 @@ import { ClusterClock } from "./clocks.ts";
 import { findLeader } from "./leader.ts";
 import { LostReplies } from "./lost-replies.ts";
 import { type Host, NodeProcess } from "./node-process.ts";
-import type { NodeFunctions } from "./options.ts";
+import type { ClusterPlan } from "./options.ts";
 import { withNoMoreNodes } from "./no-more-nodes.ts";
 
 const clusterName = "test";
@@ -50,10 +50,12 @@ export class InProcessCluster {
   /** The running workers of durable actors, for each open client. */
   readonly #workers = new Map<ClientLink, Set<TimedWorker>>();
   readonly #lostReplies = new LostReplies();
+  readonly #storesOutcomes: boolean;
   #skippedMs = 0;
   #stopping: Promise<void> | undefined;
 
-  constructor(members: readonly NodeName[], settings: Settings, functions: NodeFunctions) {
+  constructor({ names: members, settings, functions, storeOutcomes }: ClusterPlan) {
+    this.#storesOutcomes = storeOutcomes;
     this.#clock = new ClusterClock(Math.min(settings.tickMs, settings.quorumTimeoutMs) / 2);
     const network = new MemoryNetwork({ cluster: clusterName, defer: this.#clock.defer, canReach: this.#canReach });
     this.#settings = settings;
@@ -142,6 +144,25 @@ export class InProcessCluster {
     }
   }
 
+  async idle(options?: CallOptions): Promise<void> {
+    const timeoutMs = checkOptions(options, this.#electionsMs());
+    const deadlineMs = this.#clock.now() + timeoutMs;
+    for (;;) {
+      this.#requireRunning();
+      const workers = [...this.#workers].flatMap(([{ name }, set]) => (this.#reachesMajority(name) ? [...set] : []));
+      // A commit can move a job into a range of keys that was read before.
+      const marks = workers.map(({ commitMark }) => commitMark);
+      const busy = (await Promise.all(workers.map((worker) => worker.busyActor()))).find(Boolean);
+      const isSteady = workers.every(({ commitMark }, at) => commitMark !== undefined && commitMark === marks[at]);
+      if (busy === undefined && isSteady) return;
+      if (options?.signal?.aborted === true)
+        throw new QuorateError("CANCELLED", "the wait for idle workers was cancelled");
+      if (this.#clock.now() >= deadlineMs)
+        throw new QuorateError("TIMEOUT", `${busy ?? "an actor"} still has a due or running job after ${timeoutMs} ms`);
+      await new Promise<void>((resolve) => this.#clock.setTimer(resolve, leaderPollMs));
+    }
+  }
+
   #reachesMajority(name: string): boolean {
     return 2 * [...this.#nodes.keys()].filter((node) => this.#canReach(name, node)).length > this.#nodes.size;
   }
@@ -150,7 +171,7 @@ export class InProcessCluster {
   #shareTime(client: QuorateClient, link: ClientLink): void {
     const { now, wall, setTimer, clearTimer, defer } = this.#clock;
     const clock = { now, wall: () => wall() + Math.floor(this.#skippedMs), setTimer, clearTimer, defer };
-    const time: TestTime = { clock, workers: new Set() };
+    const time: TestTime = { clock, workers: new Set(), storesOutcomes: this.#storesOutcomes };
     const { ensemble, keyspace } = client;
     client.ensemble = <T>(...args: Parameters<typeof ensemble>) =>
       Object.assign(ensemble<T>(...args), { [testTime]: time });

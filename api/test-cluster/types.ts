@@ -1,6 +1,7 @@
 /** The public types of `quorate/testing`. */
 import type { Optional } from "#common/options";
 import type {
+  CallOptions,
   ClientOptions,
   Modifier,
   QuorateClient,
@@ -20,6 +21,11 @@ export interface TestClusterOptions {
   readonly modifiers?: Readonly<Record<string, Modifier>> | undefined;
   /** The handlers for `Ring.command`, as in `startNode`. All nodes share these functions, and so any state that they keep. */
   readonly vnodeCommands?: Readonly<Record<string, VnodeCommandHandler>> | undefined;
+  /**
+   * Stores the outcome of each promise of a durable actor before its step, as a deployment does. So a test shows what the
+   * option `classes` lacks. Default: false.
+   */
+  readonly storeOutcomes?: boolean | undefined;
 }
 
 /** A running test cluster. A call with an unknown node name fails with NOT_IN_CLUSTER. After `stop`, every call but `stop` fails with CLOSED. */
@@ -63,6 +69,12 @@ export interface TestCluster extends AsyncDisposable {
    * @throws QuorateError UNAVAILABLE if an ensemble has no leader. The time then stays as it is.
    */
   advance(ms: number): Promise<void>;
+  /**
+   * Waits until the running workers of durable actors have done all effects, events and timers that are due, and all that
+   * follow from those. A later timer or retry needs `advance`.
+   * @throws QuorateError TIMEOUT, which names an actor, after `timeoutMs`. Default: the setting `requestTimeoutMs`.
+   */
+  idle(options?: CallOptions): Promise<void>;
   /** Closes all clients of this cluster, ends its nodes and discards their data. Safe to call twice. */
   stop(): Promise<void>;
 }
