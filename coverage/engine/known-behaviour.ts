@@ -1,6 +1,9 @@
 /** Decides which actions the default generated tests ignore. */
 import type { AnyStateMachine } from "xstate";
-import type { Effect } from "./world.ts";
+
+interface Effect {
+  readonly type: string;
+}
 
 /** Whether an effect is an inline function without a name. JavaScript names it after the property that holds it. */
 export function isAnonymous({ type }: Effect, machine: AnyStateMachine): boolean {

@@ -4,6 +4,7 @@
  */
 import { types } from "node:util";
 import { isError } from "#common/realms";
+import { dateAt } from "./freeze.ts";
 import { isProxy, join, proxyTarget } from "./recording-proxy.ts";
 import { isActorRef, isEqual, isMap, isSet, literal, tagOf } from "./values.ts";
 
@@ -53,7 +54,7 @@ function shallowCopy(value: object, inner: (part: unknown, key: string) => unkno
       ]),
     );
   if (isSet(value)) return new Set(Array.from(value, (part) => inner(part, "key")));
-  if (types.isDate(value)) return new Date(value.getTime());
+  if (types.isDate(value)) return dateAt(value.getTime());
   if (types.isTypedArray(value)) return Uint8Array.prototype.slice.call(value);
   if (tagOf(value) === "URL") return new URL(String(value as URL));
   if (tagOf(value) === "URLSearchParams") return new URLSearchParams(value as URLSearchParams);

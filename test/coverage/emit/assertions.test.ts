@@ -1,6 +1,6 @@
 /** What a generated file asserts, and how it reads. Each test runs the text of such a file against a changed machine. */
 import { runInNewContext } from "node:vm";
-import { assign, createMachine, emit as emitEvent, log, type AnyStateMachine } from "xstate";
+import { assign, createMachine, emit as emitEvent, type AnyStateMachine } from "xstate";
 import { describe, expect, it } from "vitest";
 import { caseName } from "#coverage/infer/case-names";
 import { emit } from "#coverage/suite/emit";
