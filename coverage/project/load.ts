@@ -41,7 +41,7 @@ export interface LoadedModel {
   readonly factory?: unknown;
   /** The name for written files, if the machine has no id or its id comes from guessed arguments. */
   readonly title?: string;
-  /** Names each import that was replaced by a stand-in, with the reason. */
+  /** Names what the load has left out: each import that a stand-in replaces, and each factory beside a machine. */
   readonly replacements: readonly string[];
   /** Whether the file needed the loader, because Node.js does not run it as it is. */
   readonly isCompiled: boolean;
@@ -218,6 +218,9 @@ async function loadFile(
   for (const { model } of found) checkInitialStates(model.machine, file, options);
   const loader = replaced.size > 0 && { loader: { replace: [...replaced.keys()].sort() } };
   const replacements = [...replaced].map(([name, reason]) => `${name} is replaced by an inert stand-in: ${reason}`);
+  if (wanted === "" && found.every(({ factory }) => factory === undefined))
+    for (const name of uncalledFactories(result as Exports, readFileSync(path, "utf8")))
+      replacements.push(`the machine that ${name} makes is left out: name it as ${file}#${name}`);
   return found.map((one) => ({
     ...one,
     path,
@@ -227,6 +230,15 @@ async function loadFile(
     files: [...options.files],
     from: { ...one.from, ...needs, ...loader },
   }));
+}
+
+/** Lists the exported functions that make a machine, and that their file does not call. */
+function uncalledFactories(exports: Exports, text: string): string[] {
+  const calls = new Set(Array.from(text.matchAll(/(?<!function\s+)\b([\w$]+)(?:<.*>)?\(/g), ([, name]) => name));
+  return Object.keys(exports).filter(
+    (name) =>
+      typeof exports[name] === "function" && !calls.has(name) && /\bcreateMachine\)?\(/.test(String(exports[name])),
+  );
 }
 
 /** Without this check, another machine of the file would pass in the place of one whose rules were never checked. */

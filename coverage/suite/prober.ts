@@ -3,6 +3,8 @@
  * copy with one value changed or one statement skipped. The place is checked if that changes the result.
  */
 import type { AnyStateNode } from "xstate";
+import { type Resolve, withResolve } from "#common/xstate-internals";
+import { replaceActions } from "../engine/actions.ts";
 import { type Chart, nodesBelow, pathOf } from "../engine/chart.ts";
 import { scriptIdOf } from "../engine/closures.ts";
 import { dryRun, plainHooks } from "../engine/dry-run.ts";
@@ -17,6 +19,8 @@ import { isEqual, keyOf } from "../engine/values.ts";
 import { blocked } from "../side-effects/block.ts";
 import { observeActions } from "../infer/action-runs.ts";
 import { helpersOf } from "../infer/helpers.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
 
 export interface Probed {
   readonly original: AnyFunction;
@@ -45,6 +49,8 @@ export class Prober {
   readonly owners: Map<string, AnyFunction[]>;
   /** The plain actions that have run, with their names. */
   readonly met = new Map<unknown, string>();
+  /** For each assignment, the fields that it has set, and whether it has ever changed them. */
+  readonly fields = new Map<string, Map<string, boolean>>();
   readonly #copies = new Map<unknown, Instrumented | null>();
   /** The ways that have changed a result, for each probe that has run. */
   readonly #noticed = new Map<Probe, Set<string>>();
@@ -62,6 +68,7 @@ export class Prober {
       this.met.set(action.run, action.type);
       this.#try(() => dryRun(action, plainHooks, (probes) => this.#hooksFor(probes)).calls);
     };
+    replaceActions(chart.machine, (action, owner) => this.#withFields(action, owner));
     this.owners = observeActions(chart, (_, __, { args, run }) => this.#try(() => run(copyOf), args.context));
     const wrap = (owner: object, key: string, name: string, original: unknown): void => {
       const real: unknown = Reflect.get(owner, key);
@@ -96,6 +103,32 @@ export class Prober {
   isChecked(probe: Probe): boolean {
     const noticed = this.#noticed.get(probe);
     return noticed !== undefined && ways[probe.kind].every((way) => noticed.has(way)) && !this.#unread.get(probe)?.size;
+  }
+
+  /** Makes an assignment note the fields that it writes. */
+  #withFields(action: unknown, owner: string): unknown {
+    const { assignment, resolve } = (action ?? {}) as { assignment?: unknown; resolve: Resolve };
+    if (typeof action !== "function" || assignment === undefined) return action;
+    const fields = this.fields.get(owner) ?? new Map<string, boolean>();
+    this.fields.set(owner, fields);
+    return withResolve(action, (scope, snapshot, args: { context: Fields }, params, own, ...rest) => {
+      let names = Object.keys(assignment as object);
+      const noting = (...given: unknown[]): unknown => {
+        const result = (assignment as AnyFunction)(...given);
+        // A spread of the context passes fields on that the code does not name.
+        names = Object.keys(result ?? {}).filter((name) => String(assignment).includes(name));
+        return result;
+      };
+      const before = { ...args.context };
+      const used = typeof assignment === "function" ? { ...own, assignment: noting } : (own as object);
+      const resolved = resolve(scope, snapshot, args as never, params, used, ...rest) as [{ context: Fields }];
+      for (const name of names)
+        fields.set(
+          name,
+          fields.get(name) === true || attempt(() => isEqual(before[name], resolved[0].context[name])) !== true,
+        );
+      return resolved;
+    });
   }
 
   #copyOf(original: AnyFunction): Instrumented | null {

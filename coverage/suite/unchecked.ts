@@ -133,6 +133,21 @@ function usesOf(chart: Chart, steps: readonly Step[], isIdle: (action: string) =
   return words.length === 0 ? [] : [{ name: usesName, hash: hashOf(words) }];
 }
 
+/** No test misses the assignment of a value that the field has had each time. */
+function idleFieldsOf(chart: Chart, { fields }: Prober): Part[] {
+  return [...fields].flatMap(([owner, changes]) => {
+    const idle = [...changes].flatMap(([name, hasChanged]) => (hasChanged ? [] : name));
+    return idle.length === 0
+      ? []
+      : { name: `a field of the ${nameOfOwner(chart, owner)}`, hash: hashOf(idle), codes: idle };
+  });
+}
+
+function nameOfOwner(chart: Chart, owner: string): string {
+  const transition = chart.byId.get(owner.replace("action of ", ""));
+  return transition === undefined ? owner : `action of ${listedName(chart, transition)}`;
+}
+
 function placesOf(chart: Chart): { readonly actions: readonly unknown[]; readonly place: string }[] {
   return [
     ...nodesBelow(originalOf(chart).root).flatMap((node) => [
@@ -161,10 +176,7 @@ function functionsOf(chart: Chart, prober: Prober): Map<string, readonly Probed[
       if (run !== undefined && !isBuiltInAction(run)) plain.set(run, guardName(action) || place);
     }
   for (const [run, name] of plain) add(`action ${name}`, dryFunctionsOf(run));
-  for (const [owner, functions] of prober.owners) {
-    const transition = chart.byId.get(owner.replace("action of ", ""));
-    add(transition === undefined ? owner : `action of ${listedName(chart, transition)}`, prober.withHelpers(functions));
-  }
+  for (const [owner, functions] of prober.owners) add(nameOfOwner(chart, owner), prober.withHelpers(functions));
   return all;
 }
 
@@ -224,6 +236,7 @@ function findUnchecked(model: AnyModel, tests: readonly PlanTest[]): Unchecked {
       hash: hashOf([key]),
     })),
     ...untakenOf(plain, steps),
+    ...idleFieldsOf(plain, prober),
     ...usesOf(plain, steps, (name) => prober.owners.has(`action ${name}`) && hasIdleStatement(`action ${name}`)),
   ];
   const hasRun = ({ probes }: Probed): boolean => probes.some((one) => prober.hasRun(one));

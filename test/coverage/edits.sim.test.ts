@@ -34,13 +34,13 @@ describe("a machine with plain actions", () => {
       } catch (error) { console.error(error); toast("not saved"); }
     }
     const config = {
-      context: () => ({ items: [], theme: localStorage.getItem("theme") ?? "light" }), initial: "open",
+      context: () => ({ items: [], error: null, theme: localStorage.getItem("theme") ?? "light" }), initial: "open",
       states: {
         open: { on: {
           add: { actions: [assign({ items: ({ context, event }) => [...context.items, event.item] }), ({ event }) => {
             if (event.item.count > 5) toast("many " + label(event.item)); else sound.get("play")(label(event.item));
           }] },
-          pay: { target: "paying", actions: ({ context }) => persist(context.items) },
+          pay: { target: "paying", actions: [({ context }) => persist(context.items), assign(Object.assign({}, { error: null }))] },
           leave: { guard: () => navigator.onLine, target: "paid" },
         } },
         paying: { invoke: { src: fromPromise(async () => { const rate = 2; return api.pay(KEY, rate); }), onDone: "paid" } },
@@ -60,6 +60,7 @@ describe("a machine with plain actions", () => {
     ["the name of a delay", "linger:", "timeout:", "tests"],
     ["code that no test runs", '"not saved"', '"saved"', "check"],
     ["a condition on the outside", "> 600", "> 900", "check"],
+    ["a field that no test has changed", ", { error: null })", ", {})", "check"],
     ["an actor", "rate = 2", "rate = 3", "check"],
     ["a stubbed guard", "navigator.onLine", "navigator.onLine || navigator.webdriver", "check"],
     ["a key of the storage", '"theme"', '"colours"', "check"],

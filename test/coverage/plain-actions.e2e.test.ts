@@ -73,3 +73,17 @@ it("finds a text for a pattern and a length that a package checks, however deep"
   const { code, text } = await quorate("coverage", "post.mjs", "--threshold", "100");
   expect({ code, text }).toEqual({ code: 0, text: expect.not.stringContaining("stub") });
 });
+
+it("names a factory beside an exported machine, and tests it by that name", async () => {
+  write(
+    "two.mjs",
+    `import { createMachine } from "xstate";
+    export const makeDoor = () => createMachine({ id: "door" }), door = makeDoor();
+    export const makeLamp = () => createMachine({ id: "lamp" });`,
+  );
+  const { text } = await quorate("coverage", "two.mjs");
+  expect(text.match(/the machine that .*/g)).toEqual([
+    "the machine that makeLamp makes is left out: name it as two.mjs#makeLamp",
+  ]);
+  expect(await quorate("coverage", "two.mjs#makeLamp")).toEqual({ code: 0, text: expect.stringContaining("lamp: ") });
+});

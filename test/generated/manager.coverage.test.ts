@@ -1,17 +1,18 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum 63226f91: format this file as you like, but keep your own tests in another.
+// Checksum b68431cf: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
-// Fingerprints, with which --check notices an edited transition: 00c83 0e795 11711 19b0f 1c633 1c9bf 1e287 1e89e 24ed6
-// 29a30 2b20e 2d3f0 31015 32f9b 3600b 3973b 39c7e 3ca00 3d7c4 4224d 426bc 47de8 4dd18 4e014 52ad4 5a2ec 5d420 663bc
-// 683ca 6af3a 6c9e3 75591 75812 7c16a 84cf2 88241 8bb6b 8d5a5 8dd71 8df8f 8fe67 92f6e 931b0 961c9 98f30 99047 9b664
-// 9f4d9 9ffa6 a6dee aa7b0 b0964 b1ff0 b6854 bb570 be52a c12f0 c143c c8529 cc553 d1d83 d40a8 d7233 dafe6 dba16 df080
+// Fingerprints, with which --check notices an edited transition: 00c83 0e795 11711 1c633 1c9bf 1e287 1e89e 24ed6 29a30
+// 2d3f0 31015 32f9b 3600b 367f7 3973b 39c7e 3c1a0 3ca00 3d7c4 4224d 426bc 47de8 499f6 4dd18 4e014 52ad4 5a2ec 663bc
+// 683ca 6af3a 6c9e3 6dcd5 75591 75812 7c16a 84cf2 8bb6b 8d5a5 8dd71 8df8f 8fe67 92f6e 931b0 94b40 961c9 98f30 99047
+// 9b664 9f4d9 9ffa6 a6dee aa7b0 b1ff0 b6854 bb570 be52a c12f0 c143c c8529 cc553 d1d83 d40a8 d7233 dafe6 dba16 df080
 // e04da e1bc0 e2e76 e3ad1 ecbf6 ede50 f78ef fa440
 // Transitions without a test: none.
+// Fingerprints of the code that no test checks: edf8b 06a2f 3356f 38274
 import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { managerModel as model } from "../coverage/models/manager.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
+// The tests ignore logging, and context fields that are added later.
 const startChart = startChartWith({
   fields: [
     "features", "instance", "members", "newId", "self",
@@ -77,7 +78,7 @@ const startChart = startChartWith({
       ],
     },
   ],
-  blockSideEffects: true,
+  calls: true, blockSideEffects: true,
 });
 const answerAlreadyEnabled = {
   req: 5, code: "ALREADY_ENABLED",
@@ -680,7 +681,7 @@ describe("manager", () => {
     chart.send("clusterAnswered:ofItself", {});
   });
 
-  it("returns to forming.asking through answered on clusterAnswered and 37.5 ms, with clusterAnswered (accepted)", () => {
+  it("returns to forming.asking through answered on clusterAnswered and 37.5 ms, with clusterAnswered (lostPlace)", () => {
     const chart = startChart(model).after(
       "loaded:first", "clusterAnswered:noneWithoutMembers", "300 ms", "clusterAnswered:noneWithOtherMembers",
       "clusterAnswered:ofStranger", "300 ms", "clusterAnswered:ofItself",
@@ -866,7 +867,7 @@ describe("manager", () => {
     chart.send("stop", { to: "stopped", status: "done", does: ["close"] });
   });
 
-  it("returns to forming.asking through answered on clusterAnswered and 37.5 ms, with 300 ms", () => {
+  it("returns to forming.asking through answered on clusterAnswered and 37.5 ms, with clusterAnswered (ofStranger)", () => {
     const chart = startChart(model).after("loaded:first");
     chart.advance(300, {
       does: [
@@ -1717,6 +1718,49 @@ describe("manager", () => {
     chart.send("joinAnswered:withoutMe", { to: "awaiting" });
     chart.advance(0, {
       to: "forming.asking", does: [["askCluster", { node: "" }], "notifyMembers"], now: { change: null, answers: [] },
+    });
+  });
+
+  it("goes from enabling through disabled to enabled.resting on clusterAnswered, enable and 300 ms", () => {
+    const chart = startChart(model).after("loaded:nothing", "enable:first");
+    chart.send("clusterAnswered:otherCluster", {
+      to: "disabled", does: [["answer", answerAlreadyEnabled]], now: { change: null },
+    });
+    chart.send("enable:first", {
+      to: "enabling", does: [["askCluster", { node: "" }]],
+      now: { change: { req: 5, target: "", known: null, timeoutMs: 2500 } },
+    });
+    chart.advance(300, {
+      to: "enabled.resting", tags: ["member"],
+      does: ["save", "apply", ["answer", { req: 5, code: "ok", message: "" }], "gossip"],
+      now: { record: { phase: "member", state: stateAfterTimerInEnabledResting }, change: null },
+    });
+    chart.send("gossiped:foreign", {});
+  });
+
+  it("returns to forming.asking through answered on clusterAnswered and 37.5 ms, with clusterAnswered (accepted), after loaded (first)", () => {
+    const chart = startChart(model).after("loaded:first");
+    chart.send("clusterAnswered:none", {
+      to: "answered", now: { answers: [{ name: "n2", instance: "22222222", members: ["n1", "n2"], state: null }] },
+    });
+    chart.advance(37.5, {
+      to: "forming.asking", does: ["save", ["askCluster", { node: "" }], "notifyMembers"],
+      now: { record: { phase: "accepted", state: stateAfterTimerInFormingAsking }, answers: [] },
+    });
+    chart.send("clusterAnswered:accepted", {
+      now: { "answers.0": { name: "n2", instance: "22222222", members: ["n1", "n2"], state: stateCluster5 } },
+    });
+    chart.advance(300, {
+      does: [
+        [
+          "reportWait",
+          {
+            reason: "a data directory was lost during the first start. Nothing was stored by then: empty the directories of n1, n2, and start them again",
+          },
+        ],
+        ["askCluster", { node: "" }], "notifyMembers",
+      ],
+      now: { answers: [] },
     });
   });
 });
