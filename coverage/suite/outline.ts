@@ -2,10 +2,19 @@
  * Hashes code without its layout, its logging and the names of its variables. A variable of the function or of its file
  * counts as its declaration. The hashed words are a stored format.
  */
-import { compiledImport } from "../engine/closures.ts";
+import { calleeOf, compiledImport, referencesOf } from "../engine/closures.ts";
 import { isLogging } from "../engine/probes.ts";
 import { type Script, scriptOf } from "../engine/scripts.ts";
-import { bare, childrenOf, nameOf, nodesIn, parseFile, parseFunction, type Syntax } from "../engine/syntax.ts";
+import {
+  bare,
+  childrenOf,
+  nameOf,
+  namesAlong,
+  nodesIn,
+  parseFile,
+  parseFunction,
+  type Syntax,
+} from "../engine/syntax.ts";
 import { shortHash } from "../engine/values.ts";
 
 /** Lists the nodes around a range, beginning with the outermost. */
@@ -60,13 +69,7 @@ function declarationIn(scope: Syntax, name: string): (string | Syntax)[] | undef
 const isChart = (node: Syntax): boolean => nodesIn(node).some((one) => nameOf(one) === "createMachine");
 
 class Outline {
-  /** The variables of this scope and of those inside it count as equal. */
-  readonly #looseFrom: number;
   readonly #variables = new Map<Syntax, Map<string, string>>();
-
-  constructor(looseFrom: number) {
-    this.#looseFrom = looseFrom;
-  }
 
   of(node: Syntax, scopes: readonly Syntax[]): string {
     // A compiler calls an import as `(0, module.name)`, and writes `void 0`.
@@ -100,7 +103,6 @@ class Outline {
     if (scope === undefined) return name;
     const [only, ...more] = declarationIn(scope, name) ?? [];
     if (typeof only === "object" && bare(only).type === "Literal" && more.length === 0) return this.of(only, []);
-    if (at >= this.#looseFrom) return "";
     const known = this.#variables.get(scope) ?? new Map<string, string>();
     this.#variables.set(scope, known);
     if (!known.has(name)) {
@@ -119,18 +121,39 @@ class Outline {
 
 const hashes = new WeakMap<object, string>();
 
-/**
- * @param node a part of `run`. The default is the whole function.
- * @param isLoose whether the function's own variables count as equal
- */
-export function hashOfCode(run: object, node?: Syntax, isLoose = false): string {
+/** @param node a part of `run`. The default is the whole function. */
+export function hashOfCode(run: object, node?: Syntax): string {
   if (node === undefined && hashes.has(run)) return hashes.get(run) as string;
   const tree = parseFunction(run)?.tree;
   if (tree === undefined) return "";
   const own = around(tree, (node ?? tree).start, (node ?? tree).end);
-  const outer = scopesOf(run);
-  const scopes = [...outer, ...own.slice(0, own.indexOf(node ?? tree))];
-  const hash = shortHash(new Outline(isLoose ? outer.length : Infinity).of(node ?? tree, scopes));
+  const scopes = [...scopesOf(run), ...own.slice(0, own.indexOf(node ?? tree))];
+  const hash = shortHash(new Outline().of(node ?? tree, scopes));
   if (node === undefined) hashes.set(run, hash);
   return hash;
+}
+
+/**
+ * Describes code that runs by its outermost operation alone, so that it can move into a helper. Its operands have
+ * probes of their own.
+ */
+export function tokenOf(run: object, wrapped: Syntax): string {
+  const node = bare(wrapped);
+  if (node.type === "ExpressionStatement") return tokenOf(run, node.expression);
+  if (node.type === "AwaitExpression") return tokenOf(run, node.argument);
+  if (node.type === "AssignmentExpression") return `${namesAlong(node.left).slice(1).pop()} ${node.operator}`;
+  if (node.type === "CallExpression") {
+    const callee = calleeOf(run, node);
+    return typeof callee === "function" && scriptOf(callee) === scriptOf(run)
+      ? ""
+      : `${namesAlong(node.callee).at(-1)}()`;
+  }
+  if (node.type === "MemberExpression") return node.computed ? tokenOf(run, node.object) : `.${nameOf(node.property)}`;
+  if (node.type === "TemplateLiteral") return node.quasis.map(({ value }) => value.cooked).join();
+  if (node.type === "Identifier" && !referencesOf(run).some(({ names }) => names[0] === node.name)) return "";
+  return node.type === "Identifier" || node.type === "Literal"
+    ? hashOfCode(run, node)
+    : "operator" in node
+      ? node.operator
+      : node.type;
 }

@@ -100,6 +100,10 @@ export class Prober {
     return this.#noticed.has(probe);
   }
 
+  hasMattered(probe: Probe): boolean {
+    return (this.#noticed.get(probe)?.size ?? 0) > 0;
+  }
+
   isChecked(probe: Probe): boolean {
     const noticed = this.#noticed.get(probe);
     return noticed !== undefined && ways[probe.kind].every((way) => noticed.has(way)) && !this.#unread.get(probe)?.size;

@@ -1,4 +1,5 @@
 /** A test file has fingerprints of the code that its tests do not check, by which `--check` notices an edit of it. */
+import type { AssignmentExpression } from "acorn";
 import { isBuiltInAction, isBuiltInGuard } from "#common/xstate-internals";
 import {
   type Chart,
@@ -16,15 +17,16 @@ import type { AnyModel } from "../engine/model.ts";
 import { printable } from "../engine/printable.ts";
 import { isLogging, type Probe } from "../engine/probes.ts";
 import { Proofs } from "../engine/proofs.ts";
+import { attempt } from "../engine/recording-proxy.ts";
 import { scriptOf } from "../engine/scripts.ts";
 import { Secrets } from "../engine/secrets.ts";
-import { parseFunction, readable } from "../engine/syntax.ts";
-import { quoted, shortHash } from "../engine/values.ts";
-import { type Step, Stepper } from "../engine/world.ts";
+import { namesAlong, parseFunction, readable, type Syntax } from "../engine/syntax.ts";
+import { isEqual, quoted, shortHash } from "../engine/values.ts";
+import { type Step, Stepper, type World } from "../engine/world.ts";
 import type { PlanTest } from "../plan/plan.ts";
 import { repeat } from "../run/run.ts";
 import { unreported } from "../side-effects/block.ts";
-import { hashOfCode } from "./outline.ts";
+import { hashOfCode, tokenOf } from "./outline.ts";
 import { type Probed, Prober } from "./prober.ts";
 import { listedName } from "./untested.ts";
 
@@ -48,17 +50,19 @@ const maxShown = { characters: 40, codes: 3, parts: 12 };
 
 const hashOf = (words: readonly string[]): string => shortHash(words.toSorted().join()).slice(-5);
 
+type Taken = Step & { readonly before?: World };
+
 /** Takes each step once, however many tests begin with it. */
-function stepsOf(stepper: Stepper, tests: readonly PlanTest[]): Step[] {
-  const steps = new Map<string, Step>();
+function stepsOf(stepper: Stepper, tests: readonly PlanTest[]): Taken[] {
+  const steps = new Map<string, Taken>();
   for (const test of tests) {
     let path = test.start;
-    let step = steps.get(path) ?? stepper.start(test.input, test.start);
+    let step: Taken = steps.get(path) ?? stepper.start(test.input, test.start);
     steps.set(path, step);
     for (const planned of test.steps) {
       if (step.error !== null) break;
       path += `\n${planned.label}`;
-      step = steps.get(path) ?? repeat(stepper, step.world, planned);
+      step = steps.get(path) ?? { ...repeat(stepper, step.world, planned), before: step.world };
       steps.set(path, step);
     }
   }
@@ -94,7 +98,7 @@ const isOwnGuard = (one: unknown): one is AnyFunction => typeof one === "functio
 function untakenOf(chart: Chart, steps: readonly Step[]): Part[] {
   const taken = new Set(steps.flatMap((step) => step.taken));
   const proofs = new Proofs(chart);
-  const wordOf = (action: unknown): string => {
+  const describe = (action: unknown): string => {
     const fields = Object.entries(builtinOf(action, chart.machine)?.assignment ?? {});
     const constants = fields.map(([name, one]) => (Object(one) === one ? name : `${name}=${String(one)}`));
     return [guardName(action), ...constants].join();
@@ -110,7 +114,7 @@ function untakenOf(chart: Chart, steps: readonly Step[]): Part[] {
       ...actions,
       ...target.flatMap(nodesBelow).flatMap((node) => node.entry),
     ];
-    return hashOf([kindOf(event), targets.join(), String(guarded), all.map(wordOf).join()]);
+    return hashOf([kindOf(event), targets.join(), String(guarded), all.map(describe).join()]);
   };
   // A handler that has only moved, or was copied, is like one that a test takes.
   const tested = new Set(chart.transitions.filter(({ id }) => taken.has(id)).map(hashOfTransition));
@@ -123,13 +127,21 @@ function untakenOf(chart: Chart, steps: readonly Step[]): Part[] {
 /** The events of timers and actors have the ids of their states, which a refactoring may change. */
 const kindOf = (event: string): string => event.replace(/^(xstate\.(after\.[^.]*|\w+)).*/s, "$1");
 
-/** The tests cannot miss a guard that has never refused, or an action whose only work is a side effect. */
-function usesOf(chart: Chart, steps: readonly Step[], isIdle: (action: string) => boolean): Part[] {
+/** The tests cannot miss a guard that has never refused, or an action that has never changed the context. */
+function usesOf(chart: Chart, steps: readonly Taken[], isIdle: (action: string) => boolean): Part[] {
   const results = steps.flatMap(({ outcomes }) => outcomes).filter(({ condition }) => condition === "");
   const refused = new Set(results.filter(({ value }) => !value).map(({ transition }) => transition));
   const guards = chart.transitions.filter(({ id, guarded }) => guarded && !refused.has(id));
   const actions = placesOf(chart).flatMap(({ actions: all }) => all.map(guardName).filter(isIdle));
-  const words = [...guards.map(({ event }) => kindOf(event)), ...actions];
+  const changing = steps.filter(
+    ({ before, world }) => !attempt(() => isEqual(before?.snapshot.context, world.snapshot.context)),
+  );
+  const changed = new Set(changing.flatMap(({ taken }) => taken));
+  const isAssignment = (action: unknown): boolean => builtinOf(action, chart.machine)?.assignment !== undefined;
+  const idle = [...new Set(steps.flatMap(({ taken }) => taken))].flatMap((id) =>
+    changed.has(id) ? [] : (chart.byId.get(id)?.definition.actions.filter(isAssignment).map(guardName) ?? []),
+  );
+  const words = [...guards.map(({ event }) => kindOf(event)), ...actions, ...idle];
   return words.length === 0 ? [] : [{ name: usesName, hash: hashOf(words) }];
 }
 
@@ -180,6 +192,26 @@ function functionsOf(chart: Chart, prober: Prober): Map<string, readonly Probed[
   return all;
 }
 
+/** The tests notice an inverted condition if either of its results has mattered, so only a limit's operator counts then. */
+function wordOf(run: object, probe: Probe, prober: Prober): string {
+  const operator = "operator" in probe.parent ? probe.parent.operator : "";
+  const words = [operator, tokenOf(run, probe.node)];
+  return (prober.hasMattered(probe) ? words.filter((word) => !/^(!|[!=]==?)$/.test(word)) : words).join("");
+}
+
+/** Returns the value that a statement returns or assigns, if `?:` could stand for it and for a statement that runs. */
+function coreOf(node: Syntax, probes: readonly Probe[], prober: Prober): Syntax {
+  const assignmentIn = (one: Syntax): AssignmentExpression | undefined =>
+    one.type === "ExpressionStatement" && one.expression.type === "AssignmentExpression" ? one.expression : undefined;
+  const targetOf = (one: Syntax): string | undefined => {
+    const assignment = assignmentIn(one);
+    return assignment && namesAlong(assignment.left).join() + assignment.operator;
+  };
+  if (node.type === "ReturnStatement") return node.argument ?? node;
+  const isChoice = probes.some((one) => prober.hasRun(one) && targetOf(one.node) === targetOf(node));
+  return (isChoice && assignmentIn(node)?.right) || node;
+}
+
 function partOf(name: string, functions: readonly Probed[], prober: Prober): Part[] {
   const found = functions.flatMap(({ original, probes }) => {
     const isInside = (one: Probe, other: Probe): boolean =>
@@ -189,8 +221,7 @@ function partOf(name: string, functions: readonly Probed[], prober: Prober): Par
     const unrun = probes.filter((one) => !prober.hasRun(one));
     const open = probes.filter((one) => !prober.isChecked(one) && !unrun.some((other) => isInside(one, other)));
     return open.map((one) => ({
-      // Code that runs keeps its fingerprint when it moves into a helper.
-      hash: `${"operator" in one.parent ? one.parent.operator : ""} ${hashOfCode(original, one.node, prober.hasRun(one))}`,
+      hash: prober.hasRun(one) ? wordOf(original, one, prober) : hashOfCode(original, coreOf(one.node, probes, prober)),
       code: open.some((other) => isInside(one, other))
         ? []
         : readable(parseFunction(original)?.text.slice(one.node.start, one.node.end) ?? ""),
@@ -198,7 +229,9 @@ function partOf(name: string, functions: readonly Probed[], prober: Prober): Par
   });
   if (found.length === 0) return [];
   const codes = [...new Set(found.flatMap(({ code }) => code))];
-  return [{ name: `a part of the ${name}`, hash: hashOf([...new Set(found.map(({ hash }) => hash))]), codes }];
+  return [
+    { name: `a part of the ${name}`, hash: hashOf([...new Set(found.flatMap(({ hash }) => hash || []))]), codes },
+  ];
 }
 
 const known = new WeakMap<object, Unchecked>();

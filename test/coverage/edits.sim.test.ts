@@ -76,6 +76,11 @@ describe("a machine with plain actions", () => {
       ["const config", "const warn = (text) => toast(text); const config"],
       ['toast("many', 'warn("many'],
     ],
+    [
+      "a condition on the outside in a helper",
+      ["const config", "const isWide = () => screen.width > 600; const config"],
+      ["if (screen.width > 600)", "if (isWide())"],
+    ],
     ["an inlined constant", ["setItem(KEY", 'setItem("cart"']],
     [
       "more logging",
