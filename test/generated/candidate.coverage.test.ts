@@ -1,5 +1,5 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum 4ff9b30f: format this file as you like, but keep your own tests in another.
+// Checksum 80ef1744: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 20281 3e7de 4a82d 4c023 78fc9 88469 906ad 9bd98 d41c4
 // f518c
@@ -8,8 +8,8 @@ import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { candidateModel as model } from "../coverage/models/candidate.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
-const startChart = startChartWith({ fields: [], blockSideEffects: true });
+// The tests ignore logging, and context fields that are added later.
+const startChart = startChartWith({ fields: [], calls: true, blockSideEffects: true });
 
 describe("candidate", () => {
   it("starts", () => {

@@ -1,15 +1,16 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum 10f0c17e: format this file as you like, but keep your own tests in another.
+// Checksum a7432ec2: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 05cee 06c80 162dd 174e0 2bd7d 4c0c1 64375 6cbd5 6f9fa
 // 7c071 806a3 810f6 81394 85b40 8b3c9 946e9 95f21 96822 9f44a a8583 aa0d1 b2127 b343a b57d8 b698d c9a7f d47ab d6596
 // da1ba dffdf f2b23 f5373 f5fde f6231 f984e
 // Transitions without a test: none.
+// Fingerprints of the code that no test checks: 4c701 1c5d7 4a4ac 5459a 629fd 73490 81326 bae0f d5843 da849 f265c
 import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { exchangeModel as model } from "../coverage/models/exchange.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
+// The tests ignore logging, and context fields that are added later.
 const startChart = startChartWith({
   fields: [
     "answers", "base", "bytes", "damaged", "deleted", "ensemble", "epoch", "firstReq", "input", "joined", "pages",
@@ -21,7 +22,7 @@ const startChart = startChartWith({
       surplus: ["key", { ballot: ["epoch", "seq"] }],
     },
   ],
-  blockSideEffects: true,
+  calls: true, blockSideEffects: true,
 });
 const hash = new Uint8Array([3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3]);
 const objectsK1 = { key: "k1", ballot: { epoch: 1, seq: 3 }, hash, value: null, version: "1.3" };
@@ -1064,6 +1065,11 @@ describe("exchange", () => {
     });
     chart.send("reply:objects", { to: "storing", does: [["store", { objects: [objectsK2] }]] });
     chart.send("stored:all", { to: "complete", status: "done", now: { peers: [], offers: [], wanted: [], pulled: 2 } });
+  });
+
+  it("stays in asking on reply", () => {
+    const chart = startChart(model, "sync");
+    chart.send("reply:stranger", {});
   });
 });
 

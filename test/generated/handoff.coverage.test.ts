@@ -1,16 +1,17 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum e6e889cf: format this file as you like, but keep your own tests in another.
+// Checksum d3a1a8ea: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 0ec7a 101ef 1571a 25d8a 683ca 72848 80ffd a05f9 a6243
 // c1707 c9cad ccc40 d41c4 d41e1
 // Transitions without a test: none.
+// Fingerprints of the code that no test checks: fd491 439f0 67728
 import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { handoffModel as model } from "../coverage/models/handoff.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
+// The tests ignore logging, and context fields that are added later.
 const startChart = startChartWith({
-  fields: ["checked", "failures", "pauseMs", "sent", "total"], blockSideEffects: true,
+  fields: ["checked", "failures", "pauseMs", "sent", "total"], calls: true, blockSideEffects: true,
 });
 
 describe("handoff", () => {

@@ -1,5 +1,5 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum 3fa1d558: format this file as you like, but keep your own tests in another.
+// Checksum 891f907b: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 06908 07164 14812 656e3 683ca 6f421 94193 bec4d c0abe
 // d3f7a d41c4 d5e91 d9b62 f543f fefee
@@ -8,8 +8,8 @@ import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { leaseModel as model } from "../coverage/models/lease.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
-const startChart = startChartWith({ fields: ["durationMs", "renewals"], exactDelivery: true, blockSideEffects: true });
+// The tests ignore logging, and context fields that are added later.
+const startChart = startChartWith({ fields: ["durationMs", "renewals"], calls: true, blockSideEffects: true });
 
 describe("lease", () => {
   it("starts", () => {

@@ -1,5 +1,5 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum a7cd94cc: format this file as you like, but keep your own tests in another.
+// Checksum 36f5599e: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 5970e 6137d 6643c 683ca 9e614 a6461 d41c4 fdff0
 // Transitions without a test: none.
@@ -7,8 +7,8 @@ import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { livenessModel as model } from "../coverage/models/liveness.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
-const startChart = startChartWith({ fields: [], blockSideEffects: true });
+// The tests ignore logging, and context fields that are added later.
+const startChart = startChartWith({ fields: [], calls: true, blockSideEffects: true });
 
 describe("liveness", () => {
   it("starts", () => {

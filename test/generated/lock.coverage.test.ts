@@ -1,15 +1,16 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum f651c86e: format this file as you like, but keep your own tests in another.
+// Checksum 5f3945f3: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 02748 02a24 18dd5 215ad 24e76 32f26 3b109 40736 50af5
 // 6630e 7b9a6 7d65c 88cdc 9f765 aa232 b21bf b403b b9b31 bcae6 d41c4 e982b f9f5d
 // Transitions without a test: none.
+// Fingerprints of the code that no test checks: 14d7e 3dfbd
 import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { lockModel as model } from "../coverage/models/lock.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
-const startChart = startChartWith({ fields: ["failures", "token"], blockSideEffects: true });
+// The tests ignore logging, and context fields that are added later.
+const startChart = startChartWith({ fields: ["failures", "token"], calls: true, blockSideEffects: true });
 
 describe("lock", () => {
   it("starts", () => {

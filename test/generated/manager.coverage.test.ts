@@ -1,5 +1,5 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum b68431cf: format this file as you like, but keep your own tests in another.
+// Checksum a6eb4717: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 00c83 0e795 11711 1c633 1c9bf 1e287 1e89e 24ed6 29a30
 // 2d3f0 31015 32f9b 3600b 367f7 3973b 39c7e 3c1a0 3ca00 3d7c4 4224d 426bc 47de8 499f6 4dd18 4e014 52ad4 5a2ec 663bc
@@ -7,7 +7,7 @@
 // 9b664 9f4d9 9ffa6 a6dee aa7b0 b1ff0 b6854 bb570 be52a c12f0 c143c c8529 cc553 d1d83 d40a8 d7233 dafe6 dba16 df080
 // e04da e1bc0 e2e76 e3ad1 ecbf6 ede50 f78ef fa440
 // Transitions without a test: none.
-// Fingerprints of the code that no test checks: edf8b 06a2f 3356f 38274
+// Fingerprints of the code that no test checks: edf8b 0cd1f 8c2eb da7ae
 import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { managerModel as model } from "../coverage/models/manager.js";

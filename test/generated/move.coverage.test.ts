@@ -1,5 +1,5 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum 7416f605: format this file as you like, but keep your own tests in another.
+// Checksum a116f108: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 05261 06104 06e98 0a95d 2656b 29e1a 31275 342d8 38908
 // 409fa 434f2 504bb 52166 57686 58922 61005 683ca 6edcb 6ffab 731c5 7346a 78089 7f0e2 8f8c6 9d8ea 9df33 ad952 b78b8
@@ -9,8 +9,8 @@ import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { moveModel as model } from "../coverage/models/move.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
-const startChart = startChartWith({ fields: [], blockSideEffects: true });
+// The tests ignore logging, and context fields that are added later.
+const startChart = startChartWith({ fields: [], calls: true, blockSideEffects: true });
 
 describe("move", () => {
   it("starts", () => {

@@ -1,5 +1,5 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum 6a69ea5d: format this file as you like, but keep your own tests in another.
+// Checksum fd6efb33: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 03f5f 06458 089d5 0d1d1 0d905 144d6 1652b 17769 1a91c
 // 1ad2d 1ae2b 204d8 228ab 27475 27e0f 289f2 296c3 2a377 2a4ae 2a782 2b2a5 2f806 2fba4 2fdf2 30a77 33496 35a38 35e4c
@@ -12,11 +12,12 @@
 // f188d f415c f614f f6592 f7156 fac34 fd0df fd67c
 // Transitions without a test:
 // - leading.commit.committing --quorumMet--> (no target)
+// Fingerprints of the code that no test checks: c31a9 345ae 3b7b9 5becf 9b53c d41c4 f2f77
 import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { peerModel as model } from "../coverage/models/peer.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
+// The tests ignore logging, and context fields that are added later.
 const startChart = startChartWith({
   fields: [
     "epochSeen", "expectedReplyKind", "job", "leader", "leaderContactAt", "nextReq", "restartWaitMs", "seed", "self",
@@ -73,7 +74,7 @@ const startChart = startChartWith({
       ],
     },
   ],
-  exactDelivery: true, blockSideEffects: true,
+  calls: true, blockSideEffects: true,
 });
 const answerChangeUnavailable = { id: 9, code: "UNAVAILABLE", message: "the change was cancelled: nothing was changed" };
 const answerLease = { to: "b", req: 7, epoch: 0, body: { kind: "nack", reason: "lease" } };
@@ -1074,10 +1075,11 @@ describe("peer", () => {
   });
 
   it("goes from pending to stopped on commit, with commit (next)", () => {
-    const chart = startChart(model).after(
-      "ready:outsider", "commit:stale", "1000 ms", "commit:again", "reply:lateOfB", "reply:lateOfThird", "reply:late",
-      "backendReset",
-    );
+    const chart = startChart(model).after("ready:outsider", "commit:stale", "1000 ms", "commit:again");
+    chart.send("reply:lateOfB", {});
+    chart.send("reply:lateOfThird", {});
+    chart.send("reply:late", {});
+    chart.send("backendReset", {});
     chart.send("commit:next", {
       to: "stopped", status: "done",
       does: [
@@ -1165,7 +1167,7 @@ describe("peer", () => {
     });
   });
 
-  it("goes from asking to election on reply, with reply (lateOfB)", () => {
+  it("goes from asking to election on reply", () => {
     const chart = startChart(model).after("ready:trusted");
     chart.send("reply:claimOfMe", {
       to: "election",
@@ -1201,8 +1203,9 @@ describe("peer", () => {
   it("stays in election on reply", () => {
     const chart = startChart(model).after(
       "ready:trusted", "reply:claimOfMe", "prepare:higher", "129 ms", "commit:again", "commit:stale", "commit:forged",
-      "prepare:taken", "reply:lateOfB",
+      "prepare:taken",
     );
+    chart.send("reply:lateOfB", {});
     chart.send("reply:lateOfThird", {});
   });
 
@@ -1235,14 +1238,6 @@ describe("peer", () => {
     chart.send("exchangeFailed:current", { to: "waiting" });
     chart.send("leaderGone:other", {});
     chart.send("handover:foreign", {});
-  });
-
-  it("goes from inContact and waiting to delaying on leaderGone", () => {
-    const chart = startChart(model).after(
-      "ready:trusted", "reply:lateOfB", "reply:late", "backendReset", "commit:next", "exchangeComplete:earlier",
-      "exchangeFailed:current", "leaderGone:other", "handover:foreign",
-    );
-    chart.send("leaderGone:leader", { to: "delaying", tags: [], does: ["cancelExchange"], now: { leader: "" } });
   });
 
   it("changes nextReq and epochSeen on backendReset and higherEpochSeen in election", () => {
@@ -1695,10 +1690,19 @@ describe("peer", () => {
     chart.send("reply:grown", { to: "exchange", now: { round: null } });
   });
 
-  it("goes from exchange through inContact and exchanging to asking on commit and backendReset", () => {
-    const chart = startChart(model).after(
-      "ready:untrusted", "reply:claimOfMe", "reply:late", "backendReset", "reply:grown",
-    );
+  it("goes from exchange through asking to inContact and exchanging on backendReset, reply and commit", () => {
+    const chart = startChart(model).after("ready:untrusted", "reply:claimOfMe", "reply:late");
+    chart.send("backendReset", {
+      to: "asking", does: [["ask", { req: 102, to: ["b", "c"], ask: { type: "probe" } }]],
+      now: {
+        round: {
+          req: 102, electorate: { self: "a", members: ["a", "b", "c"], views: [7], selfBit: 1, required: "quorum" },
+          valid: 0, nacks: 0, replies: [],
+        },
+        nextReq: 103,
+      },
+    });
+    chart.send("reply:grown", { to: "exchange", now: { round: null } });
     chart.send("commit:next", {
       to: ["inContact", "exchanging"], tags: ["exchanging", "replicating"],
       does: [
@@ -1715,6 +1719,13 @@ describe("peer", () => {
     chart.send("reply:lateOfB", {});
     chart.send("reply:lateOfThird", {});
     chart.send("reply:late", {});
+  });
+
+  it("goes from inContact and exchanging to asking on backendReset", () => {
+    const chart = startChart(model).after(
+      "ready:untrusted", "reply:claimOfMe", "reply:late", "backendReset", "reply:grown", "commit:next", "reply:lateOfB",
+      "reply:lateOfThird", "reply:late",
+    );
     chart.send("backendReset", {
       to: "asking", tags: [], does: ["cancelExchange", ["ask", { req: 105, to: ["b", "c"], ask: { type: "probe" } }]],
       now: {
@@ -1960,10 +1971,6 @@ describe("peer", () => {
     chart.send("updateMembers:unknown", {
       does: [["answerChange", { id: 9, code: "NOT_A_MEMBER", message: "z is not a member: a are" }]],
     });
-    chart.ignore(
-      "drained:done", "handover:toMe", "leaderGone:leader", "objectsDamaged:known", "ready:trusted",
-      "repairComplete:whole", "writesMissed:known",
-    );
     chart.send("commitDue:silent", {
       does: [
         ["ask", { req: 106, to: [], ask: askCommitAfterTimer }], ["renewLease", { req: 106, grantMs: 300 }],
@@ -2208,11 +2215,17 @@ describe("peer", () => {
     });
   });
 
-  it("goes from prefollow to stopped on commit, with commit (newEpoch)", () => {
-    const chart = startChart(model).after(
-      "ready:outsider", "prepare:higher", "commit:forged", "reply:lateOfB", "reply:lateOfThird", "reply:late",
-      "backendReset", "prepare:higher",
-    );
+  it("goes from prefollow through pending to stopped on backendReset, prepare and commit", () => {
+    const chart = startChart(model).after("ready:outsider", "prepare:higher", "commit:forged");
+    chart.send("reply:lateOfB", {});
+    chart.send("reply:lateOfThird", {});
+    chart.send("reply:late", {});
+    chart.send("backendReset", { to: "pending" });
+    chart.send("prepare:higher", {
+      to: "prefollow",
+      does: ["saveRecord", ["answer", { to: "b", req: 7, epoch: 2, body: bodyPromiseAfterPrepareHigherInPrefollow }]],
+      now: { "promised.epoch": 2, epochSeen: 2 },
+    });
     chart.send("commit:newEpoch", {
       to: "stopped", status: "done",
       does: [
@@ -2253,26 +2266,42 @@ describe("peer", () => {
     chart.ignore("stepDown:handingOver", "updateMembers:replaceThird", "writesMissed:known");
   });
 
-  it("goes from delaying to asking on backendReset", () => {
-    const chart = startChart(model).after(
-      "ready:trusted", "reply:refusal", "reply:claim", "reply:elsewhere", "reply:takingBack", "reply:refusalOfThird",
-      "reply:lateOfB", "reply:lateOfThird", "reply:late",
-    );
-    chart.send("backendReset", {
-      to: "asking", does: [["ask", { req: 102, to: ["b", "c"], ask: { type: "probe" } }]],
-      now: {
-        round: {
-          req: 102, electorate: { self: "a", members: ["a", "b", "c"], views: [7], selfBit: 1, required: "quorum" },
-          valid: 0, nacks: 0, replies: [],
-        },
-        nextReq: 103,
-      },
-    });
-  });
-
   it("returns to repair through asking and exchanging on backendReset, commit and treeCorrupted", () => {
     const chart = startChart(model).after("ready:trusted", "treeCorrupted:damage");
     chart.ignore("stepDown:handingOver", "updateMembers:replaceThird", "writesMissed:known");
+    chart.send("backendReset", {
+      to: "asking", does: [["ask", { req: 103, to: ["b", "c"], ask: { type: "probe" } }]],
+      now: {
+        round: {
+          req: 103, electorate: { self: "a", members: ["a", "b", "c"], views: [7], selfBit: 1, required: "quorum" },
+          valid: 0, nacks: 0, replies: [],
+        },
+        nextReq: 104,
+      },
+    });
+    chart.send("commit:newEpoch", {
+      to: ["inContact", "exchanging"], tags: ["exchanging", "replicating"],
+      does: [
+        "saveRecord", ["promiseLease", { id: 104, ms: 300 }],
+        ["answer", { to: "b", req: 7, epoch: 1, body: { kind: "granted", leaseMs: 300, seq: 1, copied: 0 } }],
+        ["startExchange", { job: 105, epoch: 1, sync: false, views: [["b"]], joined: [], trusted: true }],
+      ],
+      now: {
+        promised: { epoch: 1, candidate: "b" }, "fact.epoch": 1, "fact.seq": 1, "fact.leader": "b",
+        restartWaitMs: 306.06060606060606, epochSeen: 1, leader: "b", leasePromise: { to: "b", id: 104 }, round: null,
+        job: 105, nextReq: 106, "copy.runningSeq": 1,
+      },
+    });
+    chart.send("treeCorrupted:damage", {
+      to: "repair", tags: [], does: ["cancelExchange", ["startRepair", { job: 106 }]], now: { job: 106, nextReq: 107 },
+    });
+    chart.send("commit:ofSecondLeader", {
+      does: [["answer", { to: "c", req: 7, epoch: 1, body: { kind: "nack", reason: "state" } }]],
+    });
+  });
+
+  it("returns to repair through asking and exchanging on backendReset, commit and treeCorrupted, with commit (ofSecondLeader)", () => {
+    const chart = startChart(model).after("ready:trusted", "treeCorrupted:damage");
     chart.send("backendReset", {
       to: "asking", does: [["ask", { req: 103, to: ["b", "c"], ask: { type: "probe" } }]],
       now: {
@@ -2956,7 +2985,7 @@ describe("peer", () => {
     });
   });
 
-  it("changes fact and nextReq on commit in inContact and following.tree.ready", () => {
+  it("goes from inContact and following.tree.ready to prepare on handover", () => {
     const chart = startChart(model).after(...toInContactIn4Steps);
     chart.send("commit:replaces", {
       does: [
@@ -2969,21 +2998,11 @@ describe("peer", () => {
         "leasePromise.id": 104, nextReq: 105,
       },
     });
-    chart.ignore(
-      "commitDue:silent", "drained:done", "leaseLost:current", "ready:trusted", "repairComplete:whole",
-      "stepDown:handingOver", "updateMembers:replaceThird",
-    );
     chart.send("commit:stale", {
       does: [["answer", { to: "b", req: 7, epoch: 1, body: { kind: "nack", reason: "epoch" } }]],
     });
     chart.send("commit:ofSecondLeader", {});
     chart.send("commit:forged", {});
-  });
-
-  it("goes from inContact and following.tree.ready to prepare on handover", () => {
-    const chart = startChart(model).after(
-      ...toInContactIn4Steps, "commit:replaces", "commit:stale", "commit:ofSecondLeader", "commit:forged",
-    );
     chart.send("handover:toMe", {
       to: "prepare", tags: [],
       does: [
@@ -3000,6 +3019,15 @@ describe("peer", () => {
     });
     chart.ignore(
       "commitDue:silent", "drained:done", "exchangeComplete:current", "exchangeFailed:current", "handover:toMe",
+    );
+  });
+
+  it("stays in prepare on reply, with reply (stranger)", () => {
+    const chart = startChart(model).after(
+      ...toInContactIn4Steps, "commit:replaces", "commit:stale", "commit:ofSecondLeader", "commit:forged",
+      "handover:toMe",
+    );
+    chart.ignore(
       "leaderGone:leader", "leaseLost:current", "objectsDamaged:known", "ready:trusted", "repairComplete:whole",
     );
     chart.send("reply:stranger", {});
@@ -3813,12 +3841,12 @@ describe("peer", () => {
     });
   });
 
-  it("stays in prepare on reply", () => {
+  it("stays in prepare on reply, with reply (late)", () => {
     const chart = startChart(model).after(...toInContactByCommit, "commit:next", "commit:newEpoch", "handover:toMe");
     chart.send("reply:late", {});
   });
 
-  it("goes from prefollow to stopped on commit, with commit (next)", () => {
+  it("goes from prefollow to stopped on commit", () => {
     const chart = startChart(model).after("ready:outsider", "prepare:higher");
     chart.send("commit:next", {
       to: "stopped", status: "done",
@@ -4123,11 +4151,27 @@ describe("peer", () => {
     });
   });
 
-  it("goes from delaying to election on 100 ms", () => {
-    const chart = startChart(model).after(
-      "ready:alone", "129 ms", "exchangeComplete:current", "exchange:sync", "exchange:copy", "exchange:stale",
-      "exchangeFailed:current",
-    );
+  it("goes from leading.tree.ready and stable through delaying to election on exchangeFailed and 100 ms", () => {
+    const chart = startChart(model).after("ready:alone", "129 ms", "exchangeComplete:current");
+    chart.send("exchange:sync", { does: [["answer", { to: "a", req: 7, epoch: 1, body: { kind: "exchanging" } }]] });
+    chart.send("exchange:copy", { does: [["answer", { to: "b", req: 7, epoch: 1, body: { kind: "exchanging" } }]] });
+    chart.send("exchange:stale", {
+      does: [["answer", { to: "b", req: 7, epoch: 1, body: { kind: "nack", reason: "epoch" } }]],
+    });
+    chart.send("exchangeFailed:current", {
+      to: "delaying", tags: [],
+      does: [
+        "cancelExchange", "resign",
+        [
+          "answerChange",
+          {
+            id: 0, code: "UNKNOWN_OUTCOME",
+            message: "the leader left while the change was under way; the next one may go on with it: look at the views",
+          },
+        ],
+      ],
+      now: { leader: "" },
+    });
     chart.advance(100, {
       to: "election", does: [["ask", { req: 106, to: [], ask: { type: "probe" } }]],
       now: {
@@ -4221,11 +4265,24 @@ describe("peer", () => {
     });
   });
 
-  it("goes from asking to election on reply, with commit (withoutMe)", () => {
-    const chart = startChart(model).after(
-      "ready:trusted", "commit:newEpoch", "handover:toMe", "backendReset", "commit:next", "commit:replaces",
-      "commit:addedAgain", "commit:withoutMe",
-    );
+  it("goes from prepare through asking to election on backendReset and reply", () => {
+    const chart = startChart(model).after("ready:trusted", "commit:newEpoch", "handover:toMe");
+    chart.send("backendReset", {
+      to: "asking", does: [["ask", { req: 105, to: ["b", "c"], ask: { type: "probe" } }]],
+      now: { "round.req": 105, expectedReplyKind: "probed", nextReq: 106 },
+    });
+    chart.send("commit:next", {
+      does: [["answer", { to: "b", req: 7, epoch: 2, body: { kind: "nack", reason: "epoch" } }]],
+    });
+    chart.send("commit:replaces", {
+      does: [["answer", { to: "b", req: 7, epoch: 2, body: { kind: "nack", reason: "epoch" } }]],
+    });
+    chart.send("commit:addedAgain", {
+      does: [["answer", { to: "b", req: 7, epoch: 2, body: { kind: "nack", reason: "epoch" } }]],
+    });
+    chart.send("commit:withoutMe", {
+      does: [["answer", { to: "b", req: 7, epoch: 2, body: { kind: "nack", reason: "epoch" } }]],
+    });
     chart.send("reply:vote", {
       to: "election",
       now: {
@@ -6498,8 +6555,16 @@ describe("peer", () => {
     });
   });
 
-  it("goes from inContact and exchanging to delaying on handover, backendReset and 40 ms", () => {
-    const chart = startChart(model).after(...toLeaderCarriedByObjectsDamaged, "commit:next");
+  it("goes from leader.carried to asking on commit, handover and backendReset", () => {
+    const chart = startChart(model).after(...toLeaderCarriedByObjectsDamaged);
+    chart.send("commit:next", {
+      to: "inContact",
+      does: [
+        "leaveBeats", "saveRecord", ["promiseLease", { id: 106, ms: 300 }],
+        ["answer", { to: "b", req: 7, epoch: 1, body: { kind: "granted", leaseMs: 300, seq: 3, copied: 0 } }],
+      ],
+      now: { "fact.seq": 3, "leasePromise.id": 106, nextReq: 107 },
+    });
     chart.send("handover:toMe", {
       to: "prepare", tags: [],
       does: [
@@ -6518,6 +6583,12 @@ describe("peer", () => {
       to: "asking", does: [["ask", { req: 108, to: ["b", "c"], ask: { type: "probe" } }]],
       now: { "round.req": 108, expectedReplyKind: "probed", nextReq: 109 },
     });
+  });
+
+  it("goes from asking to delaying on 40 ms, with commit (replaces)", () => {
+    const chart = startChart(model).after(
+      ...toLeaderCarriedByObjectsDamaged, "commit:next", "handover:toMe", "backendReset",
+    );
     chart.advance(40, {
       to: "delaying",
       now: {
@@ -6533,12 +6604,8 @@ describe("peer", () => {
     });
   });
 
-  it("goes from prepare through asking to delaying on backendReset and 40 ms", () => {
-    const chart = startChart(model).after("ready:trusted", "commit:newEpoch", "handover:toMe");
-    chart.send("backendReset", {
-      to: "asking", does: [["ask", { req: 105, to: ["b", "c"], ask: { type: "probe" } }]],
-      now: { "round.req": 105, expectedReplyKind: "probed", nextReq: 106 },
-    });
+  it("goes from asking to delaying on 40 ms, with commit (addedAgain)", () => {
+    const chart = startChart(model).after("ready:trusted", "commit:newEpoch", "handover:toMe", "backendReset");
     chart.advance(40, {
       to: "delaying",
       now: {
@@ -6828,9 +6895,18 @@ describe("peer", () => {
   });
 
   it("stays in syncing and joint on updateMembers", () => {
-    const chart = startChart(model).after(
-      ...toSyncingByReply, "reply:copiedNewcomer", "20 ms", "reply:vote", "updateMembers:withdraw",
-    );
+    const chart = startChart(model).after(...toSyncingByReply, "reply:copiedNewcomer", "20 ms", "reply:vote");
+    chart.send("updateMembers:withdraw", {
+      does: [
+        [
+          "answerChange",
+          {
+            id: 10, code: "CHANGE_IN_PROGRESS",
+            message: "another change of the members is under way: wait until it has ended",
+          },
+        ],
+      ],
+    });
     chart.send("updateMembers:leave", {
       does: [
         [
@@ -7614,10 +7690,17 @@ describe("peer", () => {
     chart.ignore("exchangeComplete:current");
   });
 
-  it("goes from idle and joint to committing and settling on reply, with reply (lateOfThird)", () => {
+  it("goes from committing through idle to committing and settling on reply", () => {
     const chart = startChart(model).after(
-      ...toSyncingByReply, "reply:copiedNewcomer", "reply:copiedB", "exchangeComplete:current", "reply:vote",
+      ...toSyncingByReply, "reply:copiedNewcomer", "reply:copiedB", "exchangeComplete:current",
     );
+    chart.send("reply:vote", {
+      to: "idle", does: [["renewLease", { req: 108, grantMs: 300 }]],
+      now: {
+        round: null, "leadership.ackedSeqByPeer.b": 2, "leadership.copied.b": 0, "leadership.committedSeq": 2,
+        "leadership.granted.b": 108,
+      },
+    });
     chart.send("reply:lateOfThird", {
       to: ["committing", "settling"],
       does: ["saveRecord", ["ask", { req: 109, to: ["b", "d", "c"], ask: askCommitAfterReplyLateOfThird }]],
@@ -8170,7 +8253,7 @@ describe("peer", () => {
     });
   });
 
-  it("goes from idle and joint to committing and settling on reply, with reply (lateOfB)", () => {
+  it("goes from idle and joint to committing and settling on reply", () => {
     const chart = startChart(model).after(...toPreleadByReply, "reply:vote", "reply:vote", "reply:lateOfThird");
     chart.send("reply:lateOfB", {
       to: ["committing", "settling"],
@@ -8770,6 +8853,74 @@ describe("peer", () => {
       },
     });
     chart.ignore("exchangeComplete:current");
+  });
+
+  it("goes from prepare through asking to stopped on backendReset and reply", () => {
+    const chart = startChart(model).after("ready:trusted", "reply:claim", "handover:toMe");
+    chart.send("backendReset", {
+      to: "asking", does: [["ask", { req: 104, to: ["b", "c"], ask: { type: "probe" } }]],
+      now: { "round.req": 104, expectedReplyKind: "probed", nextReq: 105 },
+    });
+    chart.send("reply:elsewhere", {
+      to: "stopped", status: "done", does: ["notifyRemoved", "close"],
+      now: { "probedFact.epoch": 1, "probedFact.views": [["b", "c", "d"]], round: null },
+    });
+  });
+
+  it("goes from inContact and exchanging to stopped on treeCorrupted, backendReset and commit", () => {
+    const chart = startChart(model).after("ready:trusted", "reply:claim", "handover:toMe", "commit:addedAgain");
+    chart.send("treeCorrupted:damage", {
+      to: "repair", tags: [], does: ["cancelExchange", ["startRepair", { job: 106 }]], now: { job: 106, nextReq: 107 },
+    });
+    chart.send("commit:withoutMe", {
+      does: [
+        "saveRecord", ["promiseLease", { id: 107, ms: 300 }],
+        ["answer", { to: "b", req: 7, epoch: 1, body: { kind: "granted", leaseMs: 300, seq: 2, copied: 0 } }],
+      ],
+      now: { "fact.seq": 2, "fact.views": [["b", "c", "d"]], "leasePromise.id": 107, nextReq: 108 },
+    });
+    chart.send("backendReset", { to: "pending", now: { leader: "" } });
+    chart.send("commit:newEpoch", {
+      to: "stopped", status: "done",
+      does: [
+        "saveRecord",
+        ["answer", { to: "b", req: 7, epoch: 2, body: { kind: "granted", leaseMs: 300, seq: 1, copied: 0 } }],
+        "notifyRemoved", "close",
+      ],
+      now: {
+        promised: { epoch: 2, candidate: "b" }, "fact.epoch": 2, "fact.seq": 1, epochSeen: 2, leader: "b",
+        "leasePromise.id": 108, nextReq: 109,
+      },
+    });
+  });
+
+  it("goes from pending through asking to stopped on 1000 ms and commit", () => {
+    const chart = startChart(model).after(
+      "ready:trusted", "reply:claim", "handover:toMe", "commit:addedAgain", "treeCorrupted:damage", "commit:withoutMe",
+      "backendReset",
+    );
+    chart.advance(1000, {
+      to: "asking", does: [["ask", { req: 108, to: ["b", "c", "d"], ask: { type: "probe" } }]],
+      now: {
+        round: {
+          req: 108, electorate: { self: "a", members: ["b", "c", "d"], views: [7], selfBit: 0, required: "quorum" },
+          valid: 0, nacks: 0, replies: [],
+        },
+        expectedReplyKind: "probed", nextReq: 109,
+      },
+    });
+    chart.send("commit:newEpoch", {
+      to: "stopped", status: "done",
+      does: [
+        "saveRecord",
+        ["answer", { to: "b", req: 7, epoch: 2, body: { kind: "granted", leaseMs: 300, seq: 1, copied: 0 } }],
+        "notifyRemoved", "close",
+      ],
+      now: {
+        promised: { epoch: 2, candidate: "b" }, "fact.epoch": 2, "fact.seq": 1, epochSeen: 2, leader: "b",
+        leaderContactAt: 1000, "leasePromise.id": 109, round: null, nextReq: 110,
+      },
+    });
   });
 
   it("goes from election to syncing and stable on 89 ms", () => {

@@ -1,5 +1,5 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum 05af7083: format this file as you like, but keep your own tests in another.
+// Checksum bab3da45: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 00ab8 07b85 0cf0f 11311 1a1d0 48c18 5afd6 6ec81 76875
 // 880c2 8d35b 931a1 c33d2 ee389 f4282
@@ -8,7 +8,7 @@ import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { requestModel as model } from "../coverage/models/request.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
+// The tests ignore logging, and context fields that are added later.
 const startChart = startChartWith({
   fields: [
     "down", "first", "formerList", "n", "op", "outcome", "primaries", "req", "required", "timeoutMs",
@@ -20,9 +20,10 @@ const startChart = startChartWith({
       ring: ["owners", "partitions", "version"],
     },
   ],
-  blockSideEffects: true,
+  calls: true, blockSideEffects: true,
 });
 const body = { kind: "found", value: new Uint8Array([1]), stamp: { ms: 1, count: 0, writer: "c" } };
+const repliesError = { partition: 0, node: "n4", fallback: true, body: { kind: "error", reason: "storage", stamp: null } };
 const repliesOk = { partition: 1, node: "n2", fallback: false, body: { kind: "ok" } };
 const ring = { version: 1, partitions: 8, owners: ["n1", "n2", "n3", "n4", "n1", "n2", "n3", "n4"] };
 const repliesN1 = { partition: 0, node: "n1", fallback: false, body };
@@ -48,8 +49,7 @@ const contextAfterReplyOkInStop = {
   ],
   formerList: [],
   replies: [
-    { partition: 0, node: "n4", fallback: true, body: { kind: "error", reason: "storage", stamp: null } },
-    { partition: 1, node: "n3", fallback: true, body: { kind: "notFound", stamp: null } },
+    repliesError, { partition: 1, node: "n3", fallback: true, body: { kind: "notFound", stamp: null } },
     { partition: 2, node: "n3", fallback: false, body: { kind: "notFound", stamp: null } },
   ],
   outcome: "met",
@@ -198,11 +198,7 @@ describe("request", () => {
       does: [["send", { req: 7, to: [{ partition: 0, node: "n4", fallback: true }] }]],
       now: { "down.1": "n1", "list.0.node": "n4", "list.0.fallback": true },
     });
-    chart.send("reply:refusal", {
-      now: {
-        replies: [{ partition: 0, node: "n4", fallback: true, body: { kind: "error", reason: "storage", stamp: null } }],
-      },
-    });
+    chart.send("reply:refusal", { now: { replies: [repliesError] } });
     chart.send("nodeGone:asked", {
       to: "stop", status: "done", does: [["send", { req: 7, to: [{ partition: 1, node: "n3", fallback: true }] }]],
       now: { "down.2": "n2", "list.1.node": "n3", "list.1.fallback": true, outcome: "outOfReach" },
@@ -241,30 +237,7 @@ describe("request", () => {
     });
   });
 
-  it("goes from waiting to stop on reply, given quorum", () => {
-    const chart = startChart(model, "quorum").after("begin");
-    chart.send("reply:ok", { now: { replies: [{ partition: 0, node: "n1", fallback: false, body: { kind: "ok" } }] } });
-    chart.send("reply:refusal", {
-      now: {
-        "replies.1": { partition: 1, node: "n2", fallback: false, body: { kind: "error", reason: "storage", stamp: null } },
-      },
-    });
-    chart.send("reply:refusal", {
-      to: "stop", status: "done",
-      now: {
-        "replies.2": { partition: 2, node: "n3", fallback: false, body: { kind: "error", reason: "storage", stamp: null } },
-        outcome: "outOfReach",
-      },
-    });
-  });
-
-  it("changes replies on reply in waiting", () => {
-    const chart = startChart(model, "firstDown").after("begin", "nodeGone:asked");
-    chart.send("reply:ok", { now: { replies: [{ partition: 0, node: "n2", fallback: true, body: { kind: "ok" } }] } });
-    chart.send("reply:ok", { now: { "replies.1": repliesOk } });
-  });
-
-  it("goes from waiting to stop on nodeGone, with reply (ok)", () => {
+  it("goes from waiting to stop on nodeGone, with reply (ok), after begin", () => {
     const chart = startChart(model, "firstDown").after("begin");
     chart.send("reply:ok", { now: { replies: [{ partition: 0, node: "n4", fallback: true, body: { kind: "ok" } }] } });
     chart.send("nodeGone:asked", {
@@ -314,17 +287,13 @@ describe("request", () => {
     });
   });
 
-  it("goes from waiting to stop on reply, with nodeGone (asked)", () => {
+  it("goes from waiting to stop on reply", () => {
     const chart = startChart(model, "read").after("begin");
     chart.send("nodeGone:asked", {
       does: [["send", { req: 7, to: [{ partition: 0, node: "n4", fallback: true }] }]],
       now: { down: ["n1"], "list.0.node": "n4", "list.0.fallback": true },
     });
-    chart.send("reply:refusal", {
-      now: {
-        replies: [{ partition: 0, node: "n4", fallback: true, body: { kind: "error", reason: "storage", stamp: null } }],
-      },
-    });
+    chart.send("reply:refusal", { now: { replies: [repliesError] } });
     chart.send("nodeGone:asked", {
       does: [["send", { req: 7, to: [{ partition: 1, node: "n3", fallback: true }] }]],
       now: { "down.1": "n2", "list.1.node": "n3", "list.1.fallback": true },
@@ -398,6 +367,25 @@ describe("request", () => {
         ],
       ],
       now: { "replies.2": { partition: 2, node: "n3", fallback: false, body: { kind: "notFound", stamp: null } } },
+    });
+  });
+
+  it("changes replies on reply in waiting", () => {
+    const chart = startChart(model, "firstDown").after("begin", "nodeGone:asked");
+    chart.send("reply:refusal", {
+      now: {
+        replies: [{ partition: 0, node: "n2", fallback: true, body: { kind: "error", reason: "storage", stamp: null } }],
+      },
+    });
+  });
+
+  it("goes from waiting to stop on nodeGone, after nodeGone (asked)", () => {
+    const chart = startChart(model, "firstDown").after("begin", "nodeGone:asked");
+    chart.send("reply:ok", { now: { replies: [{ partition: 0, node: "n2", fallback: true, body: { kind: "ok" } }] } });
+    chart.send("reply:ok", { now: { "replies.1": repliesOk } });
+    chart.send("nodeGone:asked", {
+      to: "stop", status: "done", does: [["send", { req: 7, to: [{ partition: 2, node: "n2", fallback: true }] }]],
+      now: { "down.2": "n3", "list.2.node": "n2", "list.2.fallback": true, outcome: "outOfReach" },
     });
   });
 });

@@ -1,5 +1,5 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum 69d32ece: format this file as you like, but keep your own tests in another.
+// Checksum 11de9977: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 0462c 0f449 3231b 3e8c2 50ad1 5ef22 66263 bcb68 d41c4
 // Transitions without a test: none.
@@ -7,8 +7,8 @@ import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { sessionModel as model } from "../coverage/models/session.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
-const startChart = startChartWith({ fields: ["leftMs"], exactDelivery: true, blockSideEffects: true });
+// The tests ignore logging, and context fields that are added later.
+const startChart = startChartWith({ fields: ["leftMs"], calls: true, blockSideEffects: true });
 
 describe("session", () => {
   it("starts", () => {

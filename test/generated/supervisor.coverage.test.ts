@@ -1,17 +1,18 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum dc7303ec: format this file as you like, but keep your own tests in another.
+// Checksum 52abfd45: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 01395 044fb 0779a 19205 28e45 334a1 3da1a 5488c 65e77
 // 7bd66 88e65 8a897 9b746 a2b99 a8ba5 ad54b b4ca0 b5ea9 b6a8d cc17e cf59b d5a70 d75b2 d95f3 dc105 dc40d
 // Transitions without a test: none.
+// Fingerprints of the code that no test checks: cf3d3 17cf9 b6c4a da7ae
 import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { supervisorModel as model } from "../coverage/models/supervisor.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
+// The tests ignore logging, and context fields that are added later.
 const startChart = startChartWith({
   fields: ["children", "failures", "from", "reason", "running", { settings: ["restartMaxMs", "restartMinMs"] }],
-  exactDelivery: true, blockSideEffects: true,
+  calls: true, blockSideEffects: true,
 });
 const toRestartingHalting = ["childStarted:next", "childStarted:next", "childStarted:next", "childFailed:last"];
 

@@ -1,5 +1,5 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum 2a25ea7d: format this file as you like, but keep your own tests in another.
+// Checksum 4e6ff941: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 18f45 3b039 3fced 5346c 60700 68e8e 6b642 6c6b7 6e5d6
 // 743c8 814f0 82465 84939 933e9 a7f7e ba15f ba593 d41c4 e8bff ff055
@@ -8,8 +8,8 @@ import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { transactionModel as model } from "../coverage/models/transaction.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
-const startChart = startChartWith({ fields: [], blockSideEffects: true });
+// The tests ignore logging, and context fields that are added later.
+const startChart = startChartWith({ fields: [], calls: true, blockSideEffects: true });
 
 describe("transaction", () => {
   it("starts", () => {

@@ -1,5 +1,5 @@
 // Written by `quorate coverage test/coverage/models --out test/generated --conditions quorate-source`
-// Checksum 54081458: format this file as you like, but keep your own tests in another.
+// Checksum 8c026f23: format this file as you like, but keep your own tests in another.
 // A failing test says that the chart has changed, not that the change is wrong.
 // Fingerprints, with which --check notices an edited transition: 0ad63 22b80 3702e 52121 6f348 73860 8eb08 906ad d41c4
 // d8d87 db231
@@ -8,8 +8,8 @@ import { startChartWith } from "quorate/coverage";
 import { describe, it } from "vitest";
 import { workerModel as model } from "../coverage/models/worker.js";
 
-// The tests ignore context fields and anonymous actions that are added later.
-const startChart = startChartWith({ fields: [], blockSideEffects: true });
+// The tests ignore logging, and context fields that are added later.
+const startChart = startChartWith({ fields: [], calls: true, blockSideEffects: true });
 
 describe("worker", () => {
   it("starts", () => {
