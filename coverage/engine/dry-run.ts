@@ -9,7 +9,7 @@ import { type Hooks, hooksName, rewrite, type Rewritten, type DryHooks } from ".
 import type { Probe, ProbeHooks } from "./probes.ts";
 import { type Call, isData, isRecorder, Recorders } from "./recorders.ts";
 import { attempt, isProxy } from "./recording-proxy.ts";
-import { declares, importsByName, type Script, scriptOf } from "./scripts.ts";
+import { declares, importsByName, type Script, scriptOf, writtenFieldsOf } from "./scripts.ts";
 import { nodesIn, parseFunction, type Syntax } from "./syntax.ts";
 import { anything, hasText } from "./values.ts";
 
@@ -184,7 +184,9 @@ class DryRun {
     const recorders = this.#recorders;
     const own = dryFunctionOf(run);
     if (own === null) return [];
-    recorders.context = recorders.view("context", context);
+    // No step sees what an earlier action has written, so such a field is unknown, and not empty.
+    const unknown = writtenFieldsOf(scriptOf(run)).filter((name) => isData(context) && isNullish(context[name]));
+    recorders.context = recorders.view("context", context, unknown);
     const args = {
       context: recorders.context,
       event: recorders.view("event", event),

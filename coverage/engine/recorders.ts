@@ -113,11 +113,13 @@ export class Recorders {
     return this.recorder(`${open}(${text ?? ""})`);
   }
 
-  /** Returns what the action gets in place of a value. */
-  view(name: string, value: unknown): unknown {
+  /** Returns what the action gets in place of a value. The fields `unknown` are recorders. */
+  view(name: string, value: unknown, unknown: readonly string[] = []): unknown {
     // The recording proxies of the search must see what is read.
-    if (Object(value) !== value || isProxy(value as object)) return value;
-    const view = this.#views.get(value) ?? this.#viewOf(name, value as object);
+    if (Object(value) !== value || isProxy(value as object) || isRecorder(value)) return value;
+    const fields = unknown.map((key) => [key, this.recorder(join(name, key))] as const);
+    const whole = fields.length === 0 ? (value as object) : { ...(value as object), ...Object.fromEntries(fields) };
+    const view = this.#views.get(value) ?? this.#viewOf(name, whole);
     this.#views.set(value, view);
     return view;
   }

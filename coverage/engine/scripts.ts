@@ -52,6 +52,15 @@ export const isOfLibrary = (helper: object, caller: object): boolean =>
 
 export const isOfNode = (run: object): boolean => urlOf(run).startsWith("node:");
 
+const writtenFields = new WeakMap<Script, readonly string[]>();
+
+/** Lists the fields of the context that a script assigns in place. */
+export function writtenFieldsOf(script: Script): readonly string[] {
+  if (!writtenFields.has(script))
+    writtenFields.set(script, [...new Set(script.text.match(/(?<=\bcontext\d*\.)[\w$]+(?=\s*=[^=>])/g))]);
+  return writtenFields.get(script) ?? [];
+}
+
 const word = (name: string): string => String.raw`(?<![\w$])${name.replaceAll("$", "\\$&")}(?![\w$])`;
 
 /** Whether a script imports `name` in braces. Only a module that no compiler has changed does. */

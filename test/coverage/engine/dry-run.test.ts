@@ -126,6 +126,7 @@ it.each([
   ["setTimeout(() => go('/'), 5)", [["setTimeout", { calls: [["go", "/"]] }, 5]]],
   ["store.set((old) => ({ n: old.n }))", [["store.set", { returns: { n: "<arg1.n>" } }]]],
   ["go(1); context.user.name", [["go", 1], "throws"]],
+  ["context.socket.close(); context.socket = null", ["context.socket.close()", ["context.socket =", null]]],
   ["while (queue.length) queue.pop()", [anything]],
 ])("shows %s", (code, calls) => {
   expect(callsOf(actionOf(`const action = async ({ context }) => { ${code} }`))).toEqual(calls);
