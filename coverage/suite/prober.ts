@@ -120,7 +120,7 @@ export class Prober {
       const noting = (...given: unknown[]): unknown => {
         const result = (assignment as AnyFunction)(...given);
         // A spread of the context passes fields on that the code does not name.
-        names = Object.keys(result ?? {}).filter((name) => String(assignment).includes(name));
+        names = Object.keys(result ?? {}).filter((name) => String(assignment as AnyFunction).includes(name));
         return result;
       };
       const before = { ...args.context };

@@ -11,8 +11,8 @@ import type { ChartView, Drawing } from "./drawing.ts";
 import { membersViewOf } from "./levels.ts";
 import { overviewOf, wholeView } from "./parts.ts";
 
-/** To be raised with every change of measures or options: drawings that were kept are made anew then. */
-const layoutVersion = 16;
+/** To be raised with every change of measures, options or usual ways: kept drawings are made anew then. */
+const layoutVersion = 17;
 
 const hashes = new WeakMap<ChartDefinition, string>();
 

@@ -8,8 +8,8 @@ const usualWays: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "following->probe": "no heartbeat",
     "probe->election": "none found",
     "probe->following": "leader found",
-    "election->prepare": "timeout",
-    "election->prefollow": "votes",
+    "election->prepare": "its turn",
+    "election->prefollow": "gives vote",
     "prepare->prelead": "majority",
     "prefollow->following": "new epoch",
     "prelead->leading": "accepted",
@@ -17,8 +17,9 @@ const usualWays: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "leading->stopped": "removed",
     "probe->pending": "newcomer",
     "pending->following": "admitted",
-    "repair->probe": "mended",
-    "exchange->probe": "copied",
+    // The ways into these two states are left out, because with them no words fit on a small screen.
+    "repair->probe": "damage mended",
+    "exchange->probe": "lost data copied",
   },
   exchange: {
     "asking->verifying": "allowed",

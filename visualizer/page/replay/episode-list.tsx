@@ -31,7 +31,7 @@ export function EpisodeList() {
       <Doubt about={known} />
       {list.length === 0 && known.kind === "current" && (
         <p class="empty">
-          None seen yet. Puts, elections, exchanges and joins appear here, to be replayed step by step.
+          The next puts, elections, exchanges and joins appear here, to be replayed step by step.
         </p>
       )}
       {list.length > 0 && (
