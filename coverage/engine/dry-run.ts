@@ -6,10 +6,11 @@ import { types } from "node:util";
 import { isBuiltInAction } from "#common/xstate-internals";
 import { closureOf, compiledImport, scriptIdOf } from "./closures.ts";
 import { type Hooks, hooksName, rewrite, type Rewritten, type DryHooks } from "./instrument.ts";
+import { importedName, isAssignedAround, originOf, pureGlobals } from "./origins.ts";
 import type { Probe, ProbeHooks } from "./probes.ts";
-import { type Call, isData, isRecorder, Recorders } from "./recorders.ts";
+import { type Call, isData, isRecorder, known, Recorders } from "./recorders.ts";
 import { attempt, isProxy } from "./recording-proxy.ts";
-import { declares, importsByName, type Script, scriptOf, writtenFieldsOf } from "./scripts.ts";
+import { type Script, scriptOf, writtenFieldsOf } from "./scripts.ts";
 import { nodesIn, parseFunction, type Syntax } from "./syntax.ts";
 import { anything, hasText } from "./values.ts";
 
@@ -38,8 +39,6 @@ export interface DryFunction extends Pick<Rewritten, "sites" | "tables" | "probe
   readonly make?: ((scope: object, hooks: object) => AnyFunction) | undefined;
 }
 
-const pureGlobals =
-  /^(Math|Object|\w*Array|ArrayBuffer|String|Number|Boolean|Date|JSON|RegExp|(Type|Range|Syntax|Aggregate)?Error|Map|Set|Symbol|BigInt|Intl|URL|URLSearchParams|Text(En|De)coder|Buffer|parse(Int|Float)|is(NaN|Finite)|(en|de)codeURI(Component)?|atob|btoa|undefined|NaN|Infinity)$/;
 /** Each compiler writes a dynamic import and JSX in its own way. */
 const compiledSyntax = /^(require|__vi\w*dynamic_import__|jsxs?|jsxDEV|createElement)$/;
 const maxSteps = 5000;
@@ -186,7 +185,7 @@ class DryRun {
     if (own === null) return [];
     // No step sees what an earlier action has written, so such a field is unknown, and not empty.
     const unknown = writtenFieldsOf(scriptOf(run)).filter((name) => isData(context) && isNullish(context[name]));
-    recorders.context = recorders.view("context", context, unknown);
+    recorders.context = recorders.view("context", context, [], unknown);
     const args = {
       context: recorders.context,
       event: recorders.view("event", event),
@@ -245,21 +244,23 @@ class DryRun {
       return Reflect.get(globalThis, name);
     }
     const value = own.variables.get(name);
-    const script = scriptOf(own.original);
-    if (isNamespace(name, value)) return this.#namespace(name, value as object, script);
-    if (!importsByName(script, name)) this.ownNames.set(name, script);
-    // Other code may have assigned the variable, so its value here says nothing about that in the application.
-    if (declares(script, name, "let")) return recorders.recorder(name);
+    if (isNamespace(name, value)) return this.#namespace(own, name, value as object);
+    const imported = importedName(own.original, name);
+    if (imported === undefined) this.ownNames.set(name, scriptOf(own.original));
+    // What has been assigned here says nothing about the value in the application.
+    if (isAssignedAround(own.original, name)) return recorders.recorder(name);
     const helper = isHelperOf(own, value) ? dryFunctionOf(value) : null;
-    return helper === null ? recorders.view(name, value) : this.#copyOf(helper);
+    return helper === null
+      ? recorders.view(imported ?? name, value, originOf(own.original, name))
+      : this.#copyOf(helper);
   }
 
   /** Only some compilers keep the name of a namespace or of a default import, so an export has its own name alone. */
-  #namespace(name: string, exports: object, script: Script): object {
+  #namespace({ original }: DryFunction, name: string, exports: object): object {
     const get = (_: object, key: string | symbol): unknown => {
       const shown = key === "default" ? (/^import_(\w+?)\d*$/.exec(name)?.[1] ?? key) : String(key);
-      if (key === "default") this.ownNames.set(shown, script);
-      return this.#recorders.view(shown, Reflect.get(exports, key));
+      if (key === "default") this.ownNames.set(shown, scriptOf(original));
+      return this.#recorders.view(shown, Reflect.get(exports, key), originOf(original, name, String(key)));
     };
     return new Proxy({}, { get });
   }
@@ -280,9 +281,13 @@ class DryRun {
       given: (site, value) => hooksFor(value).given(site, value),
       spread: (site, value) => (isRecorder(value) ? value : inner.spread(site, value)),
       label: (site, value) =>
-        Object.assign(hooksFor(hooks.subject, value), { subject: hooks.subject }).label(site, value),
-      index: (site, receiver, isOptional, key) =>
-        (isRecorder(receiver) ? plainHooks : hooksFor(key)).index(site, receiver, isOptional, key),
+        Object.assign(hooksFor(hooks.subject, known(value)), { subject: hooks.subject }).label(site, known(value)),
+      index: (site, receiver, isOptional, key) => {
+        const table = isData(known(receiver)) ? known(receiver) : receiver;
+        const row = hooksFor(table, known(key)).index(site, table, isOptional, known(key));
+        return isRecorder(receiver) && row !== undefined ? memberOf(receiver, false, known(key)) : row;
+      },
+      known,
       call: (site, receiver, method, isOptional, args) => this.#call(site, receiver, method, isOptional, args),
       enter: (at) => {
         if ((this.#count += 1) > maxSteps) throw new Error("the action has no end");
@@ -302,6 +307,9 @@ class DryRun {
   #call(...[site, receiver, method, isOptional, args]: Parameters<Hooks["call"]>): unknown {
     // A loop may consist of its condition alone.
     if ((this.#count += 1) > maxSteps) throw new Error("the action has no end");
+    const list = known(receiver);
+    if (method === "includes" && Array.isArray(list) && [receiver, ...list, ...args].some(isRecorder))
+      return this.#hooks.call(site, list.map(known), method, isOptional, args.map(known));
     const callee = method === null ? receiver : memberOf(receiver, isOptional, method);
     const isOpaque = isRecorder(callee) || args.some(isRecorder);
     if (isOpaque && this.#builtIns.has(receiver) && method !== "assign")

@@ -49,6 +49,8 @@ export interface DryHooks extends ProbeHooks {
   /** Runs the body of an async function. */
   settle(body: () => unknown): unknown;
   awaited(value: unknown): unknown;
+  /** Returns the value that a recorder hides, if it has one. */
+  known(value: unknown): unknown;
 }
 
 /** `probed` code also calls `ProbeHooks`, and `dry` code `DryHooks`. */
@@ -203,7 +205,9 @@ class Rewriter {
     const { operator, left, right } = node;
     if (!comparisons.has(operator) && !arithmetic.has(operator)) return this.#copy(node);
     const hook = comparisons.has(operator) ? "compare" : "compute";
-    const operands = [this.code(left), this.code(right)];
+    // A constant that is compared with a literal is a setting, and one that is compared with data is a limit or an enum.
+    const isOpen = this.#isDry && hook === "compare" && ![left, right].some(isConstant);
+    const operands = [left, right].map((one) => (isOpen ? `${hooksName}.known(${this.code(one)})` : this.code(one)));
     return this.#hook(hook, this.#text(node), `"${operator}"`, ...operands, `(a, b) => a ${operator} b`);
   }
 

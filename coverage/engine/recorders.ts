@@ -5,6 +5,7 @@
 import { types } from "node:util";
 import { isError } from "#common/realms";
 import { dateAt } from "./freeze.ts";
+import { hasParts, isSpelled, type Origin, partOf } from "./origins.ts";
 import { isProxy, join, proxyTarget } from "./recording-proxy.ts";
 import { isActorRef, isEqual, isMap, isSet, literal, tagOf } from "./values.ts";
 
@@ -32,6 +33,11 @@ const names = new WeakMap<object, string>();
 const logging = /\b(console|log|debug|trace)\b|logger/i;
 
 export const isRecorder = (value: unknown): value is object => names.has(value as object);
+
+const hidden = new WeakMap<object, unknown>();
+
+/** Returns the value of a constant for which a recorder stands. It may decide a condition, but no call shows it. */
+export const known = (value: unknown): unknown => (hidden.has(value as object) ? hidden.get(value as object) : value);
 
 export const isLogger = (callee: string): boolean => logging.test(callee.replaceAll(/\(.*\)/g, ""));
 
@@ -75,7 +81,7 @@ export class Recorders {
     this.#run = run;
   }
 
-  recorder(name: string): object {
+  recorder(name: string, constant?: unknown): object {
     const members = new Map<string, unknown>();
     const text = (): string => `<${name}>`;
     const primitive = (hint: string): unknown => (hint === "number" ? 1 : text());
@@ -87,7 +93,10 @@ export class Recorders {
         if (typeof key === "symbol") return undefined;
         if (key === "toJSON") return text;
         if (key === `...${text()}`) return true;
-        if (!members.has(key)) members.set(key, this.recorder(join(name, key)));
+        if (!members.has(key)) {
+          const field = isData(known(made)) ? Object.getOwnPropertyDescriptor(constant, key) : undefined;
+          members.set(key, this.recorder(/^(window|globalThis)$/.test(name) ? key : join(name, key), field?.value));
+        }
         return members.get(key);
       },
       set: (_, key, value) => (this.write(join(name, String(key)), value), true),
@@ -101,6 +110,8 @@ export class Recorders {
       construct: (_, args: unknown[]) => this.#call(`new ${name}`, args),
     });
     names.set(made, name);
+    const isPlain = Object(constant) !== constant || (!types.isProxy(constant) && isData(constant));
+    if (constant !== undefined && isPlain) hidden.set(made, constant);
     return made;
   }
 
@@ -114,17 +125,19 @@ export class Recorders {
   }
 
   /** Returns what the action gets in place of a value. The fields `unknown` are recorders. */
-  view(name: string, value: unknown, unknown: readonly string[] = []): unknown {
+  view(name: string, value: unknown, origin: Origin = [], unknown: readonly string[] = []): unknown {
+    if (!(Object(value) === value && hasParts(origin)) && !isSpelled(origin))
+      return this.recorder(name, types.isProxy(value) ? undefined : value);
     // The recording proxies of the search must see what is read.
     if (Object(value) !== value || isProxy(value as object) || isRecorder(value)) return value;
     const fields = unknown.map((key) => [key, this.recorder(join(name, key))] as const);
     const whole = fields.length === 0 ? (value as object) : { ...(value as object), ...Object.fromEntries(fields) };
-    const view = this.#views.get(value) ?? this.#viewOf(name, whole);
+    const view = this.#views.get(value) ?? this.#viewOf(name, whole, origin);
     this.#views.set(value, view);
     return view;
   }
 
-  #viewOf(name: string, value: object): object {
+  #viewOf(name: string, value: object, origin: Origin): object {
     if (typeof value === "function" || types.isProxy(value) || isActorRef(value)) return this.recorder(name);
     if (isImmutable(value)) return types.isRegExp(value) ? new RegExp(value) : value;
     const inner = (part: unknown, key: string): unknown => this.view(join(name, key), part);
@@ -134,10 +147,10 @@ export class Recorders {
       this.#comparisons.push(() => isEqual(this.#shown(before), this.#shown(copy)) || this.write(name, copy));
       return copy;
     }
-    return isData(value) || isError(value) ? this.#lazyCopy(name, value) : this.recorder(name);
+    return isData(value) || isError(value) ? this.#lazyCopy(name, value, origin) : this.recorder(name);
   }
 
-  #lazyCopy(name: string, value: object): object {
+  #lazyCopy(name: string, value: object, origin: Origin): object {
     const copy = (Array.isArray(value) ? [] : Object.create(Reflect.getPrototypeOf(value))) as Record<string, unknown>;
     const unread = new Set<string | symbol>();
     for (const [key, field] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
@@ -146,13 +159,18 @@ export class Recorders {
       const part: unknown = isOpaque ? this.recorder(join(name, key)) : field.value;
       if (key === "length" && Array.isArray(copy)) copy.length = part as number;
       else Object.defineProperty(copy, key, { value: part, enumerable: field.enumerable === true, ...changeable });
-      if (!isOpaque) unread.add(key);
+      if (!isOpaque && !(key === "length" && Array.isArray(copy))) unread.add(key);
     }
     const written = new Set<string>();
     const change = (key: string | symbol): true => (unread.delete(key), written.add(String(key)), true);
     const view = new Proxy(copy, {
       get: (_, key) => {
-        if (unread.delete(key)) Reflect.set(copy, key, this.view(join(name, String(key)), Reflect.get(copy, key)));
+        if (unread.delete(key))
+          Reflect.set(
+            copy,
+            key,
+            this.view(join(name, String(key)), Reflect.get(copy, key), partOf(origin, String(key))),
+          );
         const part: unknown = Reflect.get(copy, key);
         // The methods of an error's class are the user's code.
         const isMethod = typeof part === "function" && !Object.hasOwn(copy, key) && !(key in Object.prototype);
@@ -184,7 +202,13 @@ export class Recorders {
   }
 
   #call(name: string, given: readonly unknown[]): object {
-    if (isLogger(name)) return this.recorder(name);
+    if (isLogger(name)) {
+      // A call that only makes an argument of a log line is logging too.
+      const made = given.map((one) => this.#entryOf.get(one as object));
+      while (this.#entries.length > 0 && made.includes(this.#entries.at(-1)) && !this.#entries.at(-1)?.isAwaited)
+        this.#entries.pop();
+      return this.recorder(name);
+    }
     const args = given.map((one) => this.#shown(one));
     const text = this.#inlined(args);
     const resultName = `${name}(${text ?? ""})`;

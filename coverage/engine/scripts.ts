@@ -63,10 +63,6 @@ export function writtenFieldsOf(script: Script): readonly string[] {
 
 const word = (name: string): string => String.raw`(?<![\w$])${name.replaceAll("$", "\\$&")}(?![\w$])`;
 
-/** Whether a script imports `name` in braces. Only a module that no compiler has changed does. */
-export const importsByName = ({ text }: Script, name: string): boolean =>
-  new RegExp(String.raw`\bimport\b[^"'{;]*\{[^}]*${word(name)}`).test(text);
-
 /** @param keywords a pattern for the words that may declare the name */
 export const declares = ({ text }: Script, name: string, keywords: string): boolean =>
   new RegExp(String.raw`\b(${keywords})\s+([\w$]+\s*(=[^,;\n]*)?,\s*)*${word(name)}`).test(text);

@@ -360,6 +360,7 @@ async function pick(
 ): Promise<FoundModel> {
   const usable = Object.entries(found).filter(([, value]) => isModel(value) || isMachine(value));
   const list = usable.map(([name]) => name).join(", ");
+  if (typeof found[wanted] === "function") return pickMade({ [wanted]: found[wanted] }, [], file, options);
   if (wanted !== "" && wanted in found) return use(wanted, found[wanted], file);
   if (wanted !== "") {
     const hidden = made.findLast(({ id }) => id === wanted);

@@ -1,4 +1,5 @@
 /** Repeats the tests of a plan in a second run with altered variables, and gives up the values that differ in it. */
+import { withFormerNames } from "../engine/calls.ts";
 import { readChart } from "../engine/chart.ts";
 import { Inputs } from "../engine/inputs.ts";
 import type { AnyModel } from "../engine/model.ts";
@@ -49,7 +50,10 @@ class Follower {
         this.#stepper.decided(stubs, () => this.#stepper.start(given, test.start)),
       );
       for (let at = 0; step !== undefined; at += 1) {
-        met.push(expectationOf(this.#model, null, step));
+        const one = expectationOf(this.#model, null, step);
+        // The second run has another loader, which gives a default import another name.
+        const calls = withFormerNames([step], one.calls, (test.steps[at - 1]?.expect ?? test.first).calls);
+        met.push(one.calls === undefined ? one : { ...one, calls: calls as NonNullable<Expectation["calls"]> });
         const planned = test.steps[at];
         step = planned && this.#take(step.world, planned);
       }

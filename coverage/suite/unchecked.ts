@@ -10,17 +10,20 @@ import {
   readChart,
   type TransitionInfo,
 } from "../engine/chart.ts";
-import { dryFunctionsOf } from "../engine/dry-run.ts";
+import { compiledImport } from "../engine/closures.ts";
+import { type DryFunction, dryFunctionsOf } from "../engine/dry-run.ts";
 import { stored } from "../engine/freeze.ts";
 import { type AnyFunction, builtinOf, partsOfGuard } from "../engine/functions.ts";
 import type { AnyModel } from "../engine/model.ts";
+import { isSpelled, originOf } from "../engine/origins.ts";
 import { printable } from "../engine/printable.ts";
 import { isLogging, type Probe } from "../engine/probes.ts";
 import { Proofs } from "../engine/proofs.ts";
+import { isLogger } from "../engine/recorders.ts";
 import { attempt } from "../engine/recording-proxy.ts";
 import { scriptOf } from "../engine/scripts.ts";
 import { Secrets } from "../engine/secrets.ts";
-import { namesAlong, parseFunction, readable, type Syntax } from "../engine/syntax.ts";
+import { nameOf, namesAlong, nodesIn, parseFunction, readable, type Syntax } from "../engine/syntax.ts";
 import { isEqual, quoted, shortHash } from "../engine/values.ts";
 import { type Step, Stepper, type World } from "../engine/world.ts";
 import type { PlanTest } from "../plan/plan.ts";
@@ -155,6 +158,21 @@ function idleFieldsOf(chart: Chart, { fields }: Prober): Part[] {
   });
 }
 
+/** A test shows a constant that is computed from outside its file by name, so it cannot notice an edit of the value. */
+function constantsOf(functions: readonly Probed[]): Part[] {
+  const parts = functions.flatMap(({ original, variables }: Probed & Partial<Pick<DryFunction, "variables">>) =>
+    [...(variables ?? [])].flatMap(([name, value]): Part[] => {
+      const origin = originOf(original, name);
+      const isImport = origin?.some(({ node }) => nodesIn(node).some((one) => nameOf(one) === "require")) ?? true;
+      const isHelper = functions.some((one) => one.original === value);
+      if (isImport || isHelper || compiledImport.test(name) || isLogger(name) || isSpelled(origin)) return [];
+      const use = nodesIn(parseFunction(original)?.tree).find((one) => one.type === "Identifier" && one.name === name);
+      return [{ name: `the constant ${name}`, hash: hashOf([hashOfCode(original, use)]) }];
+    }),
+  );
+  return [...new Map(parts.map((one) => [one.name, one])).values()];
+}
+
 function nameOfOwner(chart: Chart, owner: string): string {
   const transition = chart.byId.get(owner.replace("action of ", ""));
   return transition === undefined ? owner : `action of ${listedName(chart, transition)}`;
@@ -268,6 +286,7 @@ function findUnchecked(model: AnyModel, tests: readonly PlanTest[]): Unchecked {
       name: key.replace(/^(\w+) (.*)/s, (_, kind: string, own: string) => `the key ${quoted(own)} of ${kind}Storage`),
       hash: hashOf([key]),
     })),
+    ...constantsOf([...functions.values()].flat()),
     ...untakenOf(plain, steps),
     ...idleFieldsOf(plain, prober),
     ...usesOf(plain, steps, (name) => prober.owners.has(`action ${name}`) && hasIdleStatement(`action ${name}`)),

@@ -54,6 +54,27 @@ it("says what was edited, and passes after a regeneration", async () => {
   }
 });
 
+it("writes no constant from outside the file, and --check notices an edit of its declaration", async () => {
+  write("token.txt", "file-secret");
+  write("config.mjs", 'export const config = { home: process.cwd() }, Kind = { A: "a" }, track = () => {};');
+  const client = (url: string): string => `import { createMachine } from "xstate";
+    import fs from "node:fs";
+    import { config, Kind, track as note } from "./config.mjs";
+    const token = fs.readFileSync("token.txt", "utf8"), url = process.env.CLIENT_URL ?? "${url}", path = process.env.PATH;
+    export const client = createMachine({ id: "client", on: { go: { actions: ({ event }) => {
+      fs.mkdirSync("data"); if (event.kind === Kind.A) note(url, token, config.home, path); } } } });`;
+  write("client.mjs", client("/a"));
+  const { text } = await generate("client.mjs", "--out", "client");
+  expect(text).toContain("only --check notices an edit of the constant url");
+  const file = read("client/client.coverage.test.mjs");
+  expect(file).toContain('[["fs.mkdirSync", "data"], ["track", "<url>", "<token>", "<config.home>", "<path>"]]');
+  write("client.mjs", client("/b"));
+  expect(await generate("client.mjs", "--out", "client", "--check")).toEqual({
+    code: 1,
+    text: expect.stringContaining("the constant url is edited"),
+  });
+});
+
 it("finds a text for a pattern and a length that a package checks, however deep", async () => {
   write("node_modules/schemas/package.json", '{ "type": "module", "main": "index.js" }');
   const layers = Array.from({ length: 9 }, (_, at) => `const l${at + 1} = (rule, text) => l${at}(rule, text);`);

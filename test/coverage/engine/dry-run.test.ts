@@ -94,7 +94,7 @@ it("reaches no function, instance, getter or proxy, however it gets them", () =>
     }`,
     { touch },
   );
-  expect(callsOf(action, context, { error: new Service("x") })).toContainEqual(["globalThis.process.exit", 1]);
+  expect(callsOf(action, context, { error: new Service("x") })).toContainEqual(["process.exit", 1]);
   expect(touch).not.toHaveBeenCalled();
 });
 
@@ -130,4 +130,48 @@ it.each([
   ["while (queue.length) queue.pop()", [anything]],
 ])("shows %s", (code, calls) => {
   expect(callsOf(actionOf(`const action = async ({ context }) => { ${code} }`))).toEqual(calls);
+});
+
+it("shows nothing of a constant that comes from outside its file, however it is computed", () => {
+  const ways = fc.constantFrom(
+    (from: string) => `${from} ?? "default"`,
+    (from: string) => `"Basic " + btoa(JSON.stringify(${from}) ?? "")`,
+    (from: string) => `{ own: 1, inner: [${from}] }`,
+    (from: string) => `Object.freeze({ ...{ inner: ${from} } })`,
+    (from: string) => `(() => ${from})()`,
+    (from: string) => `new Map([["key", ${from}]])`,
+    (from: string) => `${from} === "secret"`,
+  );
+  const declarations = fc.constantFrom(
+    (name: string, code: string) => `const ${name} = ${code};`,
+    (name: string, code: string) => `const { part: ${name} } = { part: ${code} };`,
+    (name: string, code: string) => `var ${name}; ${name} = ${code};`,
+    (name: string, code: string) => `const ${name} = {}; ${name}.part = ${code};`,
+    (name: string, code: string) => `function make${name}() { return ${code}; } const ${name} = make${name}();`,
+  );
+  const uses = fc.constantFrom(
+    "const action = () => send(last)",
+    "const action = () => { if (last) send(JSON.stringify(last)); }",
+    "const sender = (given) => () => send(given), action = sender(last)",
+  );
+  const property = fc.property(fc.array(fc.tuple(ways, declarations), { maxLength: 3 }), uses, (steps, use) => {
+    const lines = steps.map(([way, declare], at) => declare(`v${at + 1}`, way(`v${at}`)));
+    const file = `const v0 = process.env.DRY_RUN; ${lines.join(" ")} const last = v${steps.length}; ${use}`;
+    const [unset, set] = [undefined, "secret"].map((text) => (vi.stubEnv("DRY_RUN", text), callsOf(actionOf(file))));
+    expect(set).toHaveLength(1);
+    expect(set).toEqual(unset);
+  });
+  fc.assert(property, { numRuns: 60 });
+  vi.unstubAllEnvs();
+});
+
+it.each([
+  ["const options = { url: process.title, tries: 3 }", "send(options)", [["send", { url: "<options.url>", tries: 3 }]]],
+  ["let limit = 2 * 3", "send(limit)", [["send", 6]]],
+  ["var Kind; ((Kind) => { Kind.A = 'a'; })(Kind || (Kind = {}))", "send(Kind.A)", [["send", "a"]]],
+  ["const { sep } = process.getBuiltinModule('path/posix')", "if (event.sep === sep) send(sep)", [["send", "<sep>"]]],
+  ["const { sep } = process.getBuiltinModule('path/posix')", "if ([sep].includes(event.sep)) go()", ["go()"]],
+  ["", "window.localStorage.clear(); console.log(format(1))", ["localStorage.clear()"]],
+])("with %s, shows %s", (file, code, calls) => {
+  expect(callsOf(actionOf(`${file}; const action = ({ event }) => { ${code} }`), {}, { sep: "/" })).toEqual(calls);
 });

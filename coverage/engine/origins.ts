@@ -1,0 +1,159 @@
+/**
+ * Tells whether a file spells out the value of a variable. Any other value may be a secret, or differ between two
+ * computers, so no test may hold it.
+ */
+import { chainsIn, compiledImport, localsOf } from "./closures.ts";
+import { around, declarationIn, scopesOf } from "./scopes.ts";
+import { bare, nameOf, namesAlong, nodesIn, type Syntax } from "./syntax.ts";
+
+export const pureGlobals =
+  /^(Math|Object|\w*Array|ArrayBuffer|String|Number|Boolean|Date|JSON|RegExp|(Type|Range|Syntax|Aggregate)?Error|Map|Set|Symbol|BigInt|Intl|URL|URLSearchParams|Text(En|De)coder|Buffer|parse(Int|Float)|is(NaN|Finite)|(en|de)codeURI(Component)?|atob|btoa|undefined|NaN|Infinity)$/;
+const unsteady = /^(Date|Intl|Math,random)\b/;
+/** A test runner declares these as the parameters of a function around the file. */
+const ofTheRunner = /^(require|module|__(dir|file)name|__vi\w+)$/;
+
+/** An expression, with the nodes around it. */
+interface Source {
+  readonly node: Syntax;
+  readonly scopes: readonly Syntax[];
+}
+
+/** The expressions that may give a value. It is null for a value from outside the file. */
+export type Origin = readonly Source[] | null;
+
+const joined = (origins: readonly Origin[]): Origin =>
+  origins.includes(null) ? null : origins.flatMap((one) => one ?? []);
+
+const scopeOf = (name: string, scopes: readonly Syntax[]): Syntax | undefined =>
+  scopes.findLast((scope) => declarationIn(scope, name) !== undefined);
+
+const allNodes = new WeakMap<Syntax, readonly Syntax[]>();
+
+function findInFile(scopes: readonly Syntax[], isWanted: (node: Syntax) => boolean): Source[] {
+  const [file] = scopes;
+  if (file === undefined) return [];
+  if (!allNodes.has(file)) allNodes.set(file, nodesIn(file));
+  return (allNodes.get(file) ?? [])
+    .filter(isWanted)
+    .map((node) => ({ node, scopes: around(file, node.start, node.end) }));
+}
+
+/** Whether the file assigns a variable or one of its fields. TypeScript begins an enum with `Kind = {}`. */
+function isAssigned(name: string, scopes: readonly Syntax[]): boolean {
+  const assigns = (node: Syntax): boolean =>
+    node.type === "AssignmentExpression"
+      ? chainsIn(node.left)[0]?.[0] === name
+      : node.type === "UpdateExpression" && namesAlong(node.argument)[0] === name;
+  const beginsEnum = (node: Syntax): boolean =>
+    node.type === "LogicalExpression" && node.operator === "||" && nameOf(node.left) === name;
+  return findInFile(scopes, assigns).some(
+    (one) => scopeOf(name, one.scopes) === scopeOf(name, scopes) && !one.scopes.some(beginsEnum),
+  );
+}
+
+/** Lists the arguments with which the file calls one of its functions. */
+function argumentsOf(run: Syntax, at: number, scopes: readonly Syntax[]): Source[] {
+  const holder = run.type === "FunctionDeclaration" ? run : scopes[scopes.indexOf(run) - 1];
+  const name = nameOf((holder as { id?: Syntax } | undefined)?.id);
+  return findInFile(scopes, (node) => node.type === "CallExpression" && !!name && nameOf(node.callee) === name).flatMap(
+    (call) => (call.node as { arguments: Syntax[] }).arguments.slice(at, at + 1).map((node) => ({ ...call, node })),
+  );
+}
+
+function originIn([name = "", ...fields]: readonly string[], scopes: readonly Syntax[]): Origin {
+  // TypeScript compiles an exported constant to a field of `exports`.
+  if (name === "exports")
+    return findInFile(
+      scopes,
+      (node) => node.type === "AssignmentExpression" && namesAlong(node.left).join() === `exports,${fields[0]}`,
+    ).map((one) => ({ ...one, node: (one.node as { right: Syntax }).right }));
+  const scope = scopeOf(name, scopes);
+  if (scope === undefined || ofTheRunner.test(name) || compiledImport.test(name)) return null;
+  if (isAssigned(name, scopes)) return null;
+  const outer = scopes.slice(0, scopes.indexOf(scope) + 1);
+  const parts = declarationIn(scope, name) ?? [];
+  const sources = parts.flatMap((node): Source[] => {
+    if (typeof node !== "string") return [{ node, scopes: outer }];
+    return node.startsWith("parameter ") ? argumentsOf(scope, Number(node.split(" ")[1]), scopes) : [];
+  });
+  const keys = parts.filter((one) => typeof one === "string" && !/^(parameter |\.\.\.|unset$)/.test(one)) as string[];
+  return [...keys.reverse(), ...fields].reduce<Origin>((origin, key) => partOf(origin, key), sources);
+}
+
+const assigned = new WeakMap<object, Map<string, boolean>>();
+
+export function isAssignedAround(run: object, name: string): boolean {
+  const known = assigned.get(run) ?? new Map<string, boolean>();
+  assigned.set(run, known);
+  if (!known.has(name)) known.set(name, isAssigned(name, scopesOf(run)));
+  return known.get(name) === true;
+}
+
+const origins = new WeakMap<object, Map<string, Origin>>();
+
+/** @param names a variable that `run` uses, and the field that it reads */
+export function originOf(run: object, ...names: string[]): Origin {
+  const known = origins.get(run) ?? new Map<string, Origin>();
+  origins.set(run, known);
+  if (!known.has(names.join())) known.set(names.join(), originIn(names, scopesOf(run)));
+  return known.get(names.join()) as Origin;
+}
+
+/** Follows variables and `Object.freeze` to the literals of objects and arrays. It returns null if it finds anything else. */
+function literalsOf(origin: Origin, seen: readonly Syntax[] = []): Origin {
+  const follow = ({ node: wrapped, scopes }: Source): Origin => {
+    const node = bare(wrapped);
+    if (seen.includes(node)) return [];
+    if (node.type === "Identifier") return literalsOf(originIn([node.name], scopes), [...seen, node]);
+    if (node.type === "CallExpression" && namesAlong(node.callee).join() === "Object,freeze")
+      return joined(node.arguments.map((one) => follow({ node: one, scopes })));
+    return /^(Object|Array)Expression$/.test(node.type) ? [{ node, scopes }] : null;
+  };
+  return origin && joined(origin.map(follow));
+}
+
+/** Whether each field of a value has an origin of its own. */
+export const hasParts = (origin: Origin): boolean => (literalsOf(origin)?.length ?? 0) > 0;
+
+export function partOf(origin: Origin, key: string): Origin {
+  if (!hasParts(origin)) return origin;
+  const parts = (literalsOf(origin) ?? []).flatMap(({ node, scopes }) =>
+    (node.type === "ObjectExpression" ? node.properties : (node as { elements: (Syntax | null)[] }).elements).map(
+      (one): Origin => {
+        if (one?.type === "SpreadElement") return partOf([{ node: one.argument, scopes }], key);
+        if (one?.type !== "Property") return one === null ? [] : [{ node: one, scopes }];
+        return one.computed || nameOf(one.key) === key ? [{ node: one.value, scopes }] : [];
+      },
+    ),
+  );
+  return joined(parts);
+}
+
+const spelled = new WeakMap<Syntax, boolean>();
+
+/** Whether a value is computed from the file's text alone. */
+export function isSpelled(origin: Origin, seen = new Set<Syntax>()): boolean {
+  const isFirst = seen.size === 0;
+  const isOwn = ({ node, scopes }: Source): boolean => {
+    if (seen.has(node)) return true;
+    seen.add(node);
+    const locals = localsOf(nodesIn(node));
+    const result =
+      spelled.get(node) ??
+      chainsIn(node).every((names) => {
+        const [name = ""] = names;
+        if (locals.has(name)) return true;
+        const isPure = pureGlobals.test(name) && scopeOf(name, scopes) === undefined;
+        return isPure ? !unsteady.test(names.join()) : isSpelled(originIn(names, scopes), seen);
+      });
+    if (isFirst) spelled.set(node, result);
+    return result;
+  };
+  return origin?.every(isOwn) ?? false;
+}
+
+/** Returns the name under which another module exports a variable. Only a script that no compiler has changed has it. */
+export function importedName(run: object, name: string): string | undefined {
+  const found = findInFile(scopesOf(run), (node) => node.type === "ImportSpecifier" && node.local.name === name);
+  return nameOf((found[0]?.node as { imported?: Syntax } | undefined)?.imported);
+}
