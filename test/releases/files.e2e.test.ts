@@ -105,7 +105,8 @@ it.each([...releasesBySchedule.values()])(
 
 describe("the test file of the last release", () => {
   it.each(["model", "door"])("passes --check for the unchanged %s", async (exported) => {
-    expect(await projectOf(previousRelease)(exported)).toEqual({ code: 0, err: "" });
+    const err = expect.stringMatching(/^note: .* is of an earlier release, .*: run `quorate coverage .* --force`\n$/);
+    expect(await projectOf(previousRelease)(exported)).toEqual({ code: 0, err });
   });
 
   it.each([

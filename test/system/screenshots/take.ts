@@ -172,7 +172,7 @@ class Film {
     await sheet.close();
     await shrink(palette);
     await promisify(execFile)("pngquant", ["--nofs", "--map", palette, "--force", "--ext", ".png", ...frames]);
-    await promisify(execFile)("apngasm", [join(target, `page-${name}.png`), join(this.#folder, "frame001.png"), "-z0"]);
+    await promisify(execFile)("apngasm", [join(target, `page-${name}.png`), join(this.#folder, "frame001.png"), "-z1"]);
   }
 
   /** The animations are paused and set to each frame's time, because a screenshot takes longer than a frame. */
