@@ -66,8 +66,8 @@ export function ownersOf({ machine }: Chart): Map<unknown, string> {
   return owners;
 }
 
-/** Stands in for `spawn`, because a second run must not create a second actor. */
-const spawn = (_: unknown, options: unknown): object => ({ options, send: () => undefined });
+/** Stands in for `spawn`, because a second run must not create a second actor. No test compares its arguments. */
+const spawn = (): object => ({ send: () => undefined });
 
 /** Wraps a function that XState calls itself: the `params` of an action, or the machine's `context`. */
 function observedFunction(original: AnyFunction, owner: string, observe: Observer): unknown {

@@ -143,3 +143,9 @@ it.each([2, 5, 8])("covers the limit of a helper %i calls deep", async (depth) =
     expect(await after(["> 1200", ">= 1200"])).toBe("tests");
   }
 });
+
+it("notices another id of a spawned actor", async () => {
+  const { after } = suiteOf(`const child = createMachine({}), config = {
+    context: { ref: null }, on: { go: { actions: assign({ ref: ({ spawn }) => spawn(child, { id: "first" }) }) } } }`);
+  expect(await after(['"first"', '"second"'])).toBe("check");
+});
