@@ -5,6 +5,8 @@ import { dirname, join, posix } from "node:path";
 /** These tests judge the repository and its own tools, or need the builds of further releases. */
 const aboutTheProject =
   /^test\/(system\/|verification\/)?(bench|fixtures|gates|generated|models|mutation|platforms|procedures\/releases|releases|simulation|support)\/|planted/;
+/** These tests find their way by the markup of the inspector's page, which no program reads. */
+const ofThePage = /^test\/(visualizer\/|system\/acceptance\/inspector)/;
 /** These tests call public entries and commands, and import internal modules only to prepare or observe them. */
 const alwaysPublic = /^test\/(actors\/|gateway\/|(cli|coverage)\/.*\.e2e\.)/;
 /** These modules are the command itself, the public class of errors, and means to find or watch a process. */
@@ -53,6 +55,7 @@ export function publicTestsIn(tree) {
     !reachOf(tree, file).modules.some((name) => parts.test(name));
   return filesIn(tree)
     .filter((file) => file.endsWith(".test.ts") && !aboutTheProject.test(file))
+    .filter((file) => !ofThePage.test(file) || !reachOf(tree, file).files.includes("test/support/chromium.ts"))
     .filter((file) => alwaysPublic.test(file) || isPublic(file));
 }
 
