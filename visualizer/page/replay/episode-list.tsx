@@ -30,9 +30,7 @@ export function EpisodeList() {
       </h2>
       <Doubt about={known} />
       {list.length === 0 && known.kind === "current" && (
-        <p class="empty">
-          The next puts, elections, exchanges and joins appear here, to be replayed step by step.
-        </p>
+        <p class="empty">The next puts, elections, exchanges and joins appear here, to be replayed step by step.</p>
       )}
       {list.length > 0 && (
         <ol data-list>
