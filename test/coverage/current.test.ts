@@ -1,3 +1,4 @@
+// @module-tag isolated
 /** docs/reference/GENERATED_TESTS.md, "When a file is current". */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

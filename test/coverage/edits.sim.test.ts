@@ -1,3 +1,4 @@
+// @module-tag isolated
 /** An edit that changes what a machine does fails a test or `--check`, and a refactoring fails neither. */
 import fc from "fast-check";
 import { runInThisContext } from "node:vm";

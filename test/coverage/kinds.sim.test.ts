@@ -1,3 +1,4 @@
+// @module-tag isolated
 // @module-tag repeats
 /**
  * Machines of the kinds that applications have, with nothing given: payloads are found, the written tests pass, and faults that

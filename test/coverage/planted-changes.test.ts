@@ -1,3 +1,4 @@
+// @module-tag isolated
 /** docs/reference/GENERATED_TESTS.md: after a change the tests fail, or the report has said what they leave out. */
 import fc from "fast-check";
 import { expect, it } from "vitest";

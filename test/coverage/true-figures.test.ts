@@ -1,3 +1,4 @@
+// @module-tag isolated
 /** docs/reference/GENERATED_TESTS.md, "What is covered": the search goes as far as it can, and the report says how far. */
 import fc from "fast-check";
 import { expect, it } from "vitest";

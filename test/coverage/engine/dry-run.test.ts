@@ -1,3 +1,4 @@
+// @module-tag isolated
 /** A dry run lists the calls that the real action makes, and makes none of them. */
 import { runInThisContext } from "node:vm";
 import fc from "fast-check";

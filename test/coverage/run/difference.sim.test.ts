@@ -1,3 +1,4 @@
+// @module-tag isolated
 /** docs/reference/GENERATED_TESTS.md, "After a change": each change of a chart is named once, and nothing else is. */
 import fc from "fast-check";
 import { afterEach, describe, expect, it, vi } from "vitest";
