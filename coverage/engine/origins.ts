@@ -24,16 +24,22 @@ export type Origin = readonly Source[] | null;
 const joined = (origins: readonly Origin[]): Origin =>
   origins.includes(null) ? null : origins.flatMap((one) => one ?? []);
 
+const results = new WeakMap<object, Map<string, unknown>>();
+
+/** Each dry run asks the same questions. A question that leads back to itself gets the answer `meanwhile`. */
+function once<T>(owner: object, question: string, answer: () => T, meanwhile?: T): T {
+  const known = results.get(owner) ?? new Map<string, unknown>();
+  results.set(owner, known);
+  if (!known.has(question)) known.set(question, meanwhile).set(question, answer());
+  return known.get(question) as T;
+}
+
 const scopeOf = (name: string, scopes: readonly Syntax[]): Syntax | undefined =>
-  scopes.findLast((scope) => declarationIn(scope, name) !== undefined);
+  scopes.findLast((scope) => once(scope, `declares ${name}`, () => declarationIn(scope, name) !== undefined));
 
-const allNodes = new WeakMap<Syntax, readonly Syntax[]>();
-
-function findInFile(scopes: readonly Syntax[], isWanted: (node: Syntax) => boolean): Source[] {
-  const [file] = scopes;
+function findInFile([file]: readonly Syntax[], isWanted: (node: Syntax) => boolean): Source[] {
   if (file === undefined) return [];
-  if (!allNodes.has(file)) allNodes.set(file, nodesIn(file));
-  return (allNodes.get(file) ?? [])
+  return once(file, "nodes", () => nodesIn(file))
     .filter(isWanted)
     .map((node) => ({ node, scopes: around(file, node.start, node.end) }));
 }
@@ -46,9 +52,9 @@ function isAssigned(name: string, scopes: readonly Syntax[]): boolean {
       : node.type === "UpdateExpression" && namesAlong(node.argument)[0] === name;
   const beginsEnum = (node: Syntax): boolean =>
     node.type === "LogicalExpression" && node.operator === "||" && nameOf(node.left) === name;
-  return findInFile(scopes, assigns).some(
-    (one) => scopeOf(name, one.scopes) === scopeOf(name, scopes) && !one.scopes.some(beginsEnum),
-  );
+  const scope = scopeOf(name, scopes);
+  const isOwn = (one: Source): boolean => scopeOf(name, one.scopes) === scope && !one.scopes.some(beginsEnum);
+  return scope !== undefined && once(scope, `assigns ${name}`, () => findInFile(scopes, assigns).some(isOwn));
 }
 
 /** Lists the arguments with which the file calls one of its functions. */
@@ -60,7 +66,12 @@ function argumentsOf(run: Syntax, at: number, scopes: readonly Syntax[]): Source
   );
 }
 
-function originIn([name = "", ...fields]: readonly string[], scopes: readonly Syntax[]): Origin {
+function originIn(names: readonly string[], scopes: readonly Syntax[]): Origin {
+  const scope = scopeOf(names[0] ?? "", scopes) ?? scopes[0];
+  return scope === undefined ? null : once(scope, `origin ${names.join()}`, () => findOrigin(names, scopes), []);
+}
+
+function findOrigin([name = "", ...fields]: readonly string[], scopes: readonly Syntax[]): Origin {
   // TypeScript compiles an exported constant to a field of `exports`.
   if (name === "exports")
     return findInFile(
@@ -80,24 +91,12 @@ function originIn([name = "", ...fields]: readonly string[], scopes: readonly Sy
   return [...keys.reverse(), ...fields].reduce<Origin>((origin, key) => partOf(origin, key), sources);
 }
 
-const assigned = new WeakMap<object, Map<string, boolean>>();
+const scopesAround = (run: object): Syntax[] => once(run, "scopes", () => scopesOf(run));
 
-export function isAssignedAround(run: object, name: string): boolean {
-  const known = assigned.get(run) ?? new Map<string, boolean>();
-  assigned.set(run, known);
-  if (!known.has(name)) known.set(name, isAssigned(name, scopesOf(run)));
-  return known.get(name) === true;
-}
-
-const origins = new WeakMap<object, Map<string, Origin>>();
+export const isAssignedAround = (run: object, name: string): boolean => isAssigned(name, scopesAround(run));
 
 /** @param names a variable that `run` uses, and the field that it reads */
-export function originOf(run: object, ...names: string[]): Origin {
-  const known = origins.get(run) ?? new Map<string, Origin>();
-  origins.set(run, known);
-  if (!known.has(names.join())) known.set(names.join(), originIn(names, scopesOf(run)));
-  return known.get(names.join()) as Origin;
-}
+export const originOf = (run: object, ...names: string[]): Origin => originIn(names, scopesAround(run));
 
 /** Follows variables and `Object.freeze` to the literals of objects and arrays. It returns null if it finds anything else. */
 function literalsOf(origin: Origin, seen: readonly Syntax[] = []): Origin {
@@ -113,10 +112,13 @@ function literalsOf(origin: Origin, seen: readonly Syntax[] = []): Origin {
 }
 
 /** Whether each field of a value has an origin of its own. */
-export const hasParts = (origin: Origin): boolean => (literalsOf(origin)?.length ?? 0) > 0;
+export const hasParts = (origin: Origin): boolean =>
+  origin !== null && origin.length > 0 && once(origin, "has parts", () => (literalsOf(origin)?.length ?? 0) > 0);
 
-export function partOf(origin: Origin, key: string): Origin {
-  if (!hasParts(origin)) return origin;
+export const partOf = (origin: Origin, key: string): Origin =>
+  origin !== null && hasParts(origin) ? once(origin, `part ${key}`, () => findPart(origin, key), []) : origin;
+
+function findPart(origin: Origin, key: string): Origin {
   const parts = (literalsOf(origin) ?? []).flatMap(({ node, scopes }) =>
     (node.type === "ObjectExpression" ? node.properties : (node as { elements: (Syntax | null)[] }).elements).map(
       (one): Origin => {
@@ -129,31 +131,29 @@ export function partOf(origin: Origin, key: string): Origin {
   return joined(parts);
 }
 
-const spelled = new WeakMap<Syntax, boolean>();
-
 /** Whether a value is computed from the file's text alone. */
-export function isSpelled(origin: Origin, seen = new Set<Syntax>()): boolean {
-  const isFirst = seen.size === 0;
+export function isSpelled(origin: Origin): boolean {
+  const seen = new Set<Syntax>();
   const isOwn = ({ node, scopes }: Source): boolean => {
     if (seen.has(node)) return true;
     seen.add(node);
-    const locals = localsOf(nodesIn(node));
-    const result =
-      spelled.get(node) ??
-      chainsIn(node).every((names) => {
-        const [name = ""] = names;
-        if (locals.has(name)) return true;
-        const isPure = pureGlobals.test(name) && scopeOf(name, scopes) === undefined;
-        return isPure ? !unsteady.test(names.join()) : isSpelled(originIn(names, scopes), seen);
-      });
-    if (isFirst) spelled.set(node, result);
-    return result;
+    const used = once(node, "uses", () => {
+      const locals = localsOf(nodesIn(node));
+      return chainsIn(node).filter(([name]) => !locals.has(name));
+    });
+    return used.every((names) => {
+      const [name = ""] = names;
+      const isPure = pureGlobals.test(name) && scopeOf(name, scopes) === undefined;
+      return isPure ? !unsteady.test(names.join()) : (originIn(names, scopes)?.every(isOwn) ?? false);
+    });
   };
-  return origin?.every(isOwn) ?? false;
+  return origin !== null && (origin.length === 0 || once(origin, "is spelled", () => origin.every(isOwn)));
 }
 
 /** Returns the name under which another module exports a variable. Only a script that no compiler has changed has it. */
 export function importedName(run: object, name: string): string | undefined {
-  const found = findInFile(scopesOf(run), (node) => node.type === "ImportSpecifier" && node.local.name === name);
-  return nameOf((found[0]?.node as { imported?: Syntax } | undefined)?.imported);
+  const scopes = scopesAround(run);
+  const imports = (node: Syntax): boolean => node.type === "ImportSpecifier" && node.local.name === name;
+  const [found] = once(scopes[0] ?? run, `import ${name}`, () => findInFile(scopes, imports));
+  return nameOf((found?.node as { imported?: Syntax } | undefined)?.imported);
 }

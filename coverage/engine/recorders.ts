@@ -126,7 +126,7 @@ export class Recorders {
 
   /** Returns what the action gets in place of a value. The fields `unknown` are recorders. */
   view(name: string, value: unknown, origin: Origin = [], unknown: readonly string[] = []): unknown {
-    if (!(Object(value) === value && hasParts(origin)) && !isSpelled(origin))
+    if (typeof value !== "function" && !(Object(value) === value && hasParts(origin)) && !isSpelled(origin))
       return this.recorder(name, types.isProxy(value) ? undefined : value);
     // The recording proxies of the search must see what is read.
     if (Object(value) !== value || isProxy(value as object) || isRecorder(value)) return value;
