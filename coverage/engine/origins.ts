@@ -71,6 +71,21 @@ function originIn(names: readonly string[], scopes: readonly Syntax[]): Origin {
   return scope === undefined ? null : once(scope, `origin ${names.join()}`, () => findOrigin(names, scopes), []);
 }
 
+/** Whether the file adds a value from outside to a collection or an object. */
+function isFilled(name: string, scopes: readonly Syntax[]): boolean {
+  const fills = (node: Syntax): boolean => {
+    if (node.type !== "CallExpression") return false;
+    const callee = namesAlong(node.callee);
+    const [first] = node.arguments;
+    return callee.join() === "Object,assign"
+      ? first !== undefined && namesAlong(first)[0] === name
+      : callee[0] === name && /,(push|unshift|splice|set|add|append)$/.test(callee.join());
+  };
+  return findInFile(scopes, fills).some(
+    (call) => scopeOf(name, call.scopes) === scopeOf(name, scopes) && !isSpelled([call]),
+  );
+}
+
 function findOrigin([name = "", ...fields]: readonly string[], scopes: readonly Syntax[]): Origin {
   // TypeScript compiles an exported constant to a field of `exports`.
   if (name === "exports")
@@ -80,7 +95,7 @@ function findOrigin([name = "", ...fields]: readonly string[], scopes: readonly 
     ).map((one) => ({ ...one, node: (one.node as { right: Syntax }).right }));
   const scope = scopeOf(name, scopes);
   if (scope === undefined || ofTheRunner.test(name) || compiledImport.test(name)) return null;
-  if (isAssigned(name, scopes)) return null;
+  if (isAssigned(name, scopes) || isFilled(name, scopes)) return null;
   const outer = scopes.slice(0, scopes.indexOf(scope) + 1);
   const parts = declarationIn(scope, name) ?? [];
   const sources = parts.flatMap((node): Source[] => {

@@ -148,6 +148,9 @@ it("shows nothing of a constant that comes from outside its file, however it is 
     (name: string, code: string) => `const { part: ${name} } = { part: ${code} };`,
     (name: string, code: string) => `var ${name}; ${name} = ${code};`,
     (name: string, code: string) => `const ${name} = {}; ${name}.part = ${code};`,
+    (name: string, code: string) => `const ${name} = { part: 1 }; Object.assign(${name}, { part: ${code} });`,
+    (name: string, code: string) => `const ${name} = [1]; ${name}.push(${code});`,
+    (name: string, code: string) => `const ${name} = new Map(); ${name}.set("key", ${code});`,
     (name: string, code: string) => `function make${name}() { return ${code}; } const ${name} = make${name}();`,
   );
   const uses = fc.constantFrom(
