@@ -29,10 +29,7 @@ export interface Statement {
 export class Unfinished extends Error {}
 export class SyntaxFault extends Error {}
 
-/**
- * The limits of a statement. An unfinished one is parsed again with each line, and the tokenizer and the parser use the
- * stack.
- */
+/** The limits of a statement. An unfinished one is parsed again with each line, and the parser uses the stack. */
 const maxStatementLength = 2 ** 22;
 const maxStatementLines = 2000;
 const maxDepth = 100;
@@ -42,8 +39,12 @@ interface ShellToken {
   readonly text: string;
 }
 
+/**
+ * Each loop of the pattern is a `*` over single code units, for which V8 keeps no backtracking stack. A `+`, the flag `u`
+ * or a loop over alternatives would overflow that stack within the longest statement.
+ */
 const tokenPattern =
-  /\s+|(?:%|#(?!\{))[^\n]*|(?<number>-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)|(?<variable>[A-Z_][\w@]*)|(?<atom>[a-z][\w@]*)|'(?<quoted>(?:[^'\\]|\\.)*)'|"(?<string>(?:[^"\\]|\\.)*)"|(?<sign><<|>>|=>|#\{|[{}[\](),:=.])/gsuy;
+  /\s\s*|(?:%|#(?!\{))[^\n]*|(?<number>-?\d\d*(?:\.\d\d*)?(?:[eE][+-]?\d\d*)?)|(?<variable>[A-Z_][\w@]*)|(?<atom>[a-z][\w@]*)|(?<quote>["'])|(?<sign><<|>>|=>|#\{|[{}[\](),:=.])/y;
 
 function tokensOf(text: string): ShellToken[] {
   const tokens: ShellToken[] = [];
@@ -51,20 +52,25 @@ function tokensOf(text: string): ShellToken[] {
   while (at < text.length) {
     tokenPattern.lastIndex = at;
     const match = tokenPattern.exec(text);
-    if (match === null) {
-      if (/^["'][^]*$/.test(text.slice(at))) throw new Unfinished("a text is not closed");
-      throw new SyntaxFault(`what is ${JSON.stringify(text.slice(at, at + 20).trimEnd())}?`);
-    }
+    if (match === null) throw new SyntaxFault(`what is ${JSON.stringify(text.slice(at, at + 20).trimEnd())}?`);
     at = tokenPattern.lastIndex;
-    const { number, variable, atom, quoted, string, sign } = match.groups ?? {};
+    const { number, variable, atom, quote, sign } = match.groups ?? {};
     if (number !== undefined) tokens.push({ kind: "number", text: number });
     else if (variable !== undefined) tokens.push({ kind: "variable", text: variable });
-    else if (atom !== undefined || quoted !== undefined)
-      tokens.push({ kind: "atom", text: atom ?? unescaped(quoted ?? "") });
-    else if (string !== undefined) tokens.push({ kind: "string", text: unescaped(string) });
+    else if (atom !== undefined) tokens.push({ kind: "atom", text: atom });
     else if (sign !== undefined) tokens.push({ kind: "sign", text: sign });
+    else if (quote !== undefined) {
+      const end = closingQuote(text, at, quote);
+      tokens.push({ kind: quote === "'" ? "atom" : "string", text: unescaped(text.slice(at, end)) });
+      at = end + 1;
+    }
   }
   return tokens;
+}
+
+function closingQuote(text: string, from: number, quote: string): number {
+  for (let at = from; at < text.length; at += text[at] === "\\" ? 2 : 1) if (text[at] === quote) return at;
+  throw new Unfinished("a text is not closed");
 }
 
 /** Erlang's escape sequences. */
@@ -205,7 +211,7 @@ class Parser {
 }
 
 function numberOf(text: string): number | bigint {
-  if (/^-?\d+$/.test(text) && !Number.isSafeInteger(Number(text))) return BigInt(text);
+  if (!/[.e]/i.test(text) && !Number.isSafeInteger(Number(text))) return BigInt(text);
   try {
     return exactNumber(text);
   } catch (error) {
