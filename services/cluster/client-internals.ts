@@ -11,7 +11,7 @@ import type { ClaimedLock } from "../features/lists/client/claimed-locks.ts";
 import type { Occupancy } from "../features/lists/client/occupancy.ts";
 import type { LockAccess } from "../features/locks/client/calls.ts";
 import type { SnapshotSink } from "../features/watches/client/snapshot.ts";
-import type { ClientWatchPorts } from "../features/watches/client/watch.ts";
+import type { ClientWatchPorts } from "../features/watches/client/subscription.ts";
 import type { Warn } from "../rpc/warnings.ts";
 import type {
   AdminClient,

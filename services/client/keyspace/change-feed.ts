@@ -1,5 +1,4 @@
 /** Reads the changes of a keyspace one page at a time, from the feeds of its shards (watches/client/change-feed.ts). */
-import { crc32 } from "node:zlib";
 import { onAbort } from "#common/waits";
 import type { EnsembleName } from "#protocol/identifiers";
 import {
@@ -8,20 +7,16 @@ import {
   type FeedStep,
   readChanges,
 } from "../../features/watches/client/change-feed.ts";
-import { invalid } from "../../rpc/arguments.ts";
+import {
+  keyspaceFeedCursor as cursorOf,
+  type KeyspaceFeedPlace as Place,
+  keyspaceFeedPlace,
+  syncedMark,
+} from "../../features/watches/client/cursors.ts";
 import type { LongCallOptions } from "../../rpc/timeouts/long-call.ts";
 import type { Shards } from "./directory.ts";
 import { explicitTagOf, shardIn } from "../../rpc/tags.ts";
 
-/** The reader's place. */
-interface Place {
-  /** The shard whose events come first. It rotates, so that a busy shard cannot keep the others out of the replies. */
-  readonly turn: number;
-  /** The cursor of each shard, or "" before its first page. It begins with `syncedMark` after the shard's `synced`. */
-  readonly parts: readonly string[];
-}
-
-const syncedMark = "!";
 /** One read takes the initial entries of this many shards, because a reply has room for little more. */
 const listedAtOnce = 4;
 
@@ -38,7 +33,7 @@ export async function readKeyspaceChanges(
   if (explicitTagOf(prefix) !== undefined) return readChanges(ports, shardIn(shards, prefix), prefix, cursor, options);
   const start: Place = { turn: 0, parts: shards.map(() => "") };
   const reset = (): FeedPage => ({ steps: [marker("reset", start)], cursor: cursorOf(start) });
-  let place = cursor === undefined ? start : placeOf(cursor);
+  let place = cursor === undefined ? start : keyspaceFeedPlace(cursor);
   if (place.parts.length !== shards.length) return reset();
   const waitEndMs = ports.clock.now() + (options.waitMs ?? 0);
   // The first round asks every shard to its end. Only then may the first event cut the others' waits short.
@@ -113,17 +108,4 @@ function merge(first: Place, pages: readonly (FeedPage | undefined)[]): { steps:
 
 function marker(type: "synced" | "reset", place: Place): FeedStep {
   return { marker: type, event: () => ({ type }), cursor: () => cursorOf(place) };
-}
-
-/** Each shard's cursor has a checksum of its own, which covers the shard and the prefix. */
-function cursorOf({ turn, parts }: Place): string {
-  const text = `${turn}~${parts.join("~")}`;
-  return `${text}~${crc32(text).toString(36)}`;
-}
-
-function placeOf(cursor: string): Place {
-  const [turn, ...parts] = cursor.split("~").slice(0, -1);
-  const place = { turn: Number(turn), parts };
-  if (Number.isSafeInteger(place.turn) && place.turn >= 0 && cursorOf(place) === cursor) return place;
-  throw invalid("the cursor is damaged, or belongs to another watch: use the same keyspace and the same prefix");
 }

@@ -4,10 +4,10 @@
  */
 import { invariant } from "#common/errors";
 import { onAbort } from "#common/waits";
-import { isShardCount, shardNames } from "#protocol/cluster/keyspace";
-import { type Range, rangeOf } from "../../features/lists/client/selector.ts";
-import { checkWatchOptions, type ClientWatchPorts, OpenWatch } from "../../features/watches/client/watch.ts";
-import { damagedCursor, WatchCursors } from "../../features/watches/client/watch-cursor.ts";
+import { rangeOf } from "../../features/lists/client/selector.ts";
+import { firstKeyspaceCursor, shardSeparator, splitKeyspaceCursor } from "../../features/watches/client/cursors.ts";
+import type { ClientWatchPorts } from "../../features/watches/client/subscription.ts";
+import { checkWatchOptions, OpenWatch } from "../../features/watches/client/watch.ts";
 import { maxTimeoutMs } from "../../rpc/arguments.ts";
 import type { Selector, Watch, WatchEvent, WatchOptions } from "../../types/public-types.ts";
 import type { Directory, Shards } from "./directory.ts";
@@ -25,7 +25,6 @@ interface Part<T> {
   hasDelivered: boolean;
 }
 
-const separator = "~";
 /** The cursors of shards without events advance too. An event takes them up at most this often, because there are many. */
 const refreshMs = 1000;
 
@@ -59,8 +58,8 @@ export class MergedWatch<T> implements Watch<T> {
     this.#selector = { ...selector };
     this.#options = { values, changes };
     this.#ports = ports;
-    const given = typeof from === "object" ? splitCursor(from.cursor, keyspace, range) : undefined;
-    this.#firstCursor = typeof from === "object" ? from.cursor : `0${separator}${cursorsOf(keyspace, range).at(null)}`;
+    const given = typeof from === "object" ? splitKeyspaceCursor(from.cursor, keyspace, range) : undefined;
+    this.#firstCursor = typeof from === "object" ? from.cursor : firstKeyspaceCursor(keyspace, range);
     this.#removeAbortListener = onAbort(signal, () => void this.close());
     const start = (shards: Shards): void => {
       if (this.#stop.signal.aborted) return;
@@ -197,7 +196,7 @@ export class MergedWatch<T> implements Watch<T> {
   #setCursor({ index, watch }: Part<T>): void {
     const tree = this.#cursors;
     let at = tree.length / 2 + index;
-    const leaf = separator + watch.cursor;
+    const leaf = shardSeparator + watch.cursor;
     if (tree[at] === leaf) return;
     tree[at] = leaf;
     for (at >>= 1; at > 0; at >>= 1) tree[at] = (tree[2 * at] as string) + (tree[2 * at + 1] as string);
@@ -206,21 +205,4 @@ export class MergedWatch<T> implements Watch<T> {
   #joined(): string {
     return String(this.#parts.length) + (this.#cursors[1] as string);
   }
-}
-
-function cursorsOf(name: string, range: Range): WatchCursors {
-  return new WatchCursors(JSON.stringify([name, range]));
-}
-
-/**
- * A cursor is the number of shards, followed by their cursors. Before a watch knows the shards, the number is 0, and a
- * cursor without a position follows for the sake of its checksum.
- * @returns the shards' cursors. @throws QuorateError INVALID_ARGUMENT
- */
-function splitCursor(cursor: string, keyspace: string, range: Range): readonly string[] {
-  const [count, ...parts] = cursor.split(separator);
-  const names = count === "0" ? [keyspace] : isShardCount(Number(count)) ? shardNames(keyspace, Number(count)) : [];
-  if (parts.length === 0 || parts.length !== names.length) throw damagedCursor();
-  for (const [at, name] of names.entries()) cursorsOf(name, range).placeOf(parts[at] as string);
-  return count === "0" ? [] : parts;
 }

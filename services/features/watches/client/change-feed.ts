@@ -7,23 +7,19 @@
  * replays the history: it delivers the changes of earlier keys, and merges those of the new page into it. No key goes
  * back to an older value, and a slow reader does not need more history than a fast one.
  */
-import { crc32 } from "node:zlib";
 import type { EnsembleName } from "#protocol/identifiers";
 import { compareKeys } from "#protocol/operations/key-order";
 import { maxListed } from "#protocol/operations/list";
-import { fromJsonBytes, toJsonBytes } from "#protocol/operations/lock";
 import { userKeyOf } from "#protocol/operations/stored-key";
-import { type Change, frontierKey, type KeyChange, type WatchRequest } from "#protocol/operations/watch";
-import { invalid } from "../../../rpc/arguments.ts";
-import { commandOf, throwFailure } from "../../../rpc/command.ts";
+import { type Change, frontierKey, type KeyChange } from "#protocol/operations/watch";
 import { LongCall, type LongCallOptions } from "../../../rpc/timeouts/long-call.ts";
 import { entryOf } from "../../../rpc/values/entry.ts";
-import { drawId } from "../../../runtime/draw-id.ts";
-import type { CallOptions, Entry } from "../../../types/public-types.ts";
+import type { Entry } from "../../../types/public-types.ts";
 import { readPage } from "../../lists/client/list.ts";
-import { type Range, rangeOf, startOf } from "../../lists/client/selector.ts";
+import { type Range, rangeOf } from "../../lists/client/selector.ts";
+import { FeedCursors, type FeedPlace as Place } from "./cursors.ts";
 import type { Renewal } from "./open-watches.ts";
-import type { ClientWatchPorts } from "./watch.ts";
+import { type ClientWatchPorts, missedIn, type Subscriber, Subscription } from "./subscription.ts";
 
 export type FeedEvent =
   | { readonly type: "put"; readonly entry: Entry<unknown> }
@@ -48,13 +44,6 @@ export interface FeedPage {
 
 export type FeedPorts = ClientWatchPorts & { readonly timeoutMs: number };
 
-interface Place {
-  readonly history: string;
-  readonly position: number;
-  /** The stored key after which the initial entries go on, or null after `synced`. */
-  readonly after: string | null;
-}
-
 interface Advance {
   readonly steps: readonly FeedStep[];
   readonly place: Place;
@@ -75,41 +64,46 @@ export async function readChanges(
   cursor: string | undefined,
   options: LongCallOptions,
 ): Promise<FeedPage> {
-  return new FeedRead(ports, ensemble, rangeOf({ prefix }), new LongCall(ports, options)).run(cursor);
+  return new FeedRead(ports, ensemble, rangeOf({ prefix }), new LongCall(ports, options), cursor).run();
 }
 
-class FeedRead {
-  readonly id: string;
+class FeedRead implements Subscriber {
   readonly #ports: FeedPorts;
   readonly #ensemble: EnsembleName;
   readonly #range: Range;
   readonly #call: LongCall;
-  readonly #selectionChecksum: number;
+  readonly #cursors: FeedCursors;
+  readonly #given: Place | undefined;
+  readonly #subscription: Subscription;
+  /** The changes that were pushed after the last renewal. */
   #pushed: Change[] = [];
 
-  constructor(ports: FeedPorts, ensemble: EnsembleName, range: Range, call: LongCall) {
-    this.id = drawId(ports.random, 16);
+  constructor(ports: FeedPorts, ensemble: EnsembleName, range: Range, call: LongCall, cursor: string | undefined) {
     this.#ports = ports;
     this.#ensemble = ensemble;
     this.#range = range;
     this.#call = call;
-    this.#selectionChecksum = crc32(JSON.stringify([ensemble, range.prefix]));
+    this.#cursors = new FeedCursors(ensemble, range.prefix);
+    this.#given = cursor === undefined ? undefined : this.#cursors.placeOf(cursor);
+    this.#subscription = new Subscription(ports, { ensemble, range, maxHeld: maxPushed }, this);
   }
 
-  async run(cursor: string | undefined): Promise<FeedPage> {
-    const given = cursor === undefined ? undefined : this.#placeOf(cursor);
-    this.#ports.watches.add(this);
+  async run(): Promise<FeedPage> {
     try {
-      const { steps, place } = await this.#read(given ?? (await this.#start()));
-      return { steps, cursor: this.#cursorOf(place) };
+      const { steps, place } = await this.#read(this.#given ?? (await this.#start()));
+      return { steps, cursor: this.#cursors.at(place) };
     } finally {
-      this.#ports.watches.delete(this);
-      this.#send({ isOver: true }, { timeoutMs: renewMs }).catch(() => undefined);
+      void this.#subscription.close();
     }
   }
 
   receive(change: Change): void {
-    if (this.#pushed.length < maxPushed) this.#pushed.push(change);
+    this.#pushed.push(change);
+    this.#call.wake();
+  }
+
+  /** The next request fetches the missing changes. */
+  gap(): void {
     this.#call.wake();
   }
 
@@ -178,23 +172,26 @@ class FeedRead {
 
   /** Reads the changes since `place`, or waits a while for one. @returns null if the history lacks them. */
   async #follow(place: Place): Promise<Advance | null> {
-    this.#pushed = [];
     const renewal = await this.#renew(place.position);
-    let { count, position } = renewal;
     if (renewal.history !== place.history || renewal.missed === undefined) return null;
-    const changes = missedIn(renewal);
-    if (changes.length === 0) {
-      const waitMs = Math.min(renewMs, this.#call.waitLeftMs);
-      if (waitMs > 0 && !this.#pushed.some((change) => change.count > count)) await this.#call.pause(waitMs);
-      // The changes after a gap are left to the next request. The leader also pushes its frontier several times within
-      // the length of its history, so writes of other keys do not leave a waiting read behind.
-      for (const change of this.#pushed) {
-        if (change.epoch !== renewal.epoch || change.count !== count + 1) continue;
-        ({ count, position } = change);
-        if (change.key !== frontierKey) changes.push(change);
-      }
-    }
+    const missed = missedIn(renewal);
+    const pushed = missed.length === 0 ? await this.#pushedAfter(renewal) : [];
+    // The leader also pushes its frontier several times within the length of its history, so writes of other keys do
+    // not leave a waiting read behind.
+    const changes = [...missed, ...pushed.filter(({ key }) => key !== frontierKey)];
+    const { position } = pushed.at(-1) ?? renewal;
     return { steps: this.#stepsOf(changes, place), place: { ...place, position } };
+  }
+
+  /** Returns the changes that follow a renewal without a gap. If none has arrived yet, it waits a while. */
+  async #pushedAfter(renewal: Renewal): Promise<Change[]> {
+    const subscription = this.#subscription;
+    subscription.startAfter(renewal);
+    subscription.pass();
+    const waitMs = Math.min(renewMs, this.#call.waitLeftMs);
+    if (waitMs > 0 && this.#pushed.length === 0 && !subscription.hasGap) await this.#call.pause(waitMs);
+    subscription.hold();
+    return this.#pushed.splice(0).slice(0, maxPushed);
   }
 
   /** Keeps the last change of each key. A reader can stop at any step, because a dropped change has a later one. */
@@ -211,47 +208,14 @@ class FeedRead {
       if (isDeleted) return { type: "delete", key, reason: value === null ? "deleted" : "expired" };
       return { type: "put", entry: entryOf(this.#ensemble, key, value ?? new Uint8Array(), version) };
     };
-    return { event, cursor: () => this.#cursorOf(place) };
+    return { event, cursor: () => this.#cursors.at(place) };
   }
 
   #marker(type: "synced" | "reset", place: Place): FeedStep {
-    return { marker: type, event: () => ({ type }), cursor: () => this.#cursorOf(place) };
+    return { marker: type, event: () => ({ type }), cursor: () => this.#cursors.at(place) };
   }
 
-  #cursorOf({ history, position, after }: Place): string {
-    const text = Buffer.from(toJsonBytes([history, position, after])).toString("base64url");
-    return `${text}.${crc32(text, this.#selectionChecksum).toString(36)}`;
-  }
-
-  #placeOf(cursor: string): Place {
-    const fields = fromJsonBytes(Buffer.from(cursor.split(".", 1)[0] ?? "", "base64url"));
-    const [history, position, after] = Array.isArray(fields) ? (fields as unknown[]) : [];
-    const isPlace =
-      typeof history === "string" && Number.isSafeInteger(position) && (after === null || typeof after === "string");
-    const place = { history, position, after } as Place;
-    if (isPlace && this.#cursorOf(place) === cursor) return place;
-    throw invalid("the cursor is damaged, or belongs to another watch: use the same ensemble and the same prefix");
-  }
-
-  /** Registers this read as a watcher, which also makes the leader keep its history. */
   #renew(since?: number): Promise<Renewal> {
-    return this.#call.request((options) => this.#send(since === undefined ? {} : { since }, options));
+    return this.#call.request((options) => this.#subscription.renew(since === undefined ? {} : { since }, options));
   }
-
-  #send(more: Partial<WatchRequest>, options: CallOptions): Promise<Renewal> {
-    const { prefix, end } = this.#range;
-    const request: WatchRequest = { id: this.id, start: startOf(this.#range), end, values: true, isOver: false };
-    const command = commandOf(this.#ensemble, "watch", prefix, { value: toJsonBytes({ ...request, ...more }) });
-    return this.#ports.requests.call(command, options, (response) => {
-      throwFailure(response, command);
-      return { ...(fromJsonBytes(response.value) as Renewal), epoch: response.epoch };
-    });
-  }
-}
-
-function missedIn({ missed = [] }: Renewal): KeyChange[] {
-  return missed.map((change) => ({
-    ...change,
-    value: change.value === null ? null : Buffer.from(change.value, "base64"),
-  }));
 }

@@ -4,8 +4,7 @@
  */
 import type { ListedEntry } from "#protocol/operations/list";
 import type { Change } from "#protocol/operations/watch";
-
-type Counter = Pick<Change, "epoch" | "count">;
+import type { Counter } from "./subscription.ts";
 
 /** Returns the pushed change of each entry, or undefined where its version has not arrived. */
 export function pushedVersions(pushed: readonly Change[], entries: readonly ListedEntry[]): (Change | undefined)[] {

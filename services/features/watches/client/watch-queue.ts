@@ -4,7 +4,7 @@ import { userKeyOf } from "#protocol/operations/stored-key";
 import type { KeyChange } from "#protocol/operations/watch";
 import { entryOf } from "../../../rpc/values/entry.ts";
 import type { WatchEvent } from "../../../types/public-types.ts";
-import type { HistoryPlace } from "./watch-cursor.ts";
+import type { HistoryPlace } from "./cursors.ts";
 
 export interface QueuedEvent {
   what: KeyChange | "synced" | "reset";

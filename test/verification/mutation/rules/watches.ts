@@ -21,7 +21,7 @@ export const watches: readonly Break[] = [
   {
     rule: "W2",
     what: "a lost change between two others goes unnoticed",
-    edit: ["services/features/watches/client/watch.ts", "|| count > this.#count + 1", ""],
+    edit: ["services/features/watches/client/subscription.ts", "count === this.#passed.count + 1", "true"],
     test: "test/services/features/lists/cursors.test.ts",
   },
   {

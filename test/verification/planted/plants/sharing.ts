@@ -71,7 +71,13 @@ export const w1: Plant = {
 export const w2: Plant = {
   name: "W2",
   what: "a watch does not notice that a change was lost between two others",
-  edits: [["services/features/watches/client/watch.ts", "count > this.#count + 1", "($& && ran(false))"]],
+  edits: [
+    [
+      "services/features/watches/client/subscription.ts",
+      "count === this.#passed.count + 1",
+      "($& || (this.isLive && ran(true)))",
+    ],
+  ],
   run: shared({ seconds: 6, keys: 2 }),
   script: (script) =>
     script.repeat(1500, 500, 8, () => {
