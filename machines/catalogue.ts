@@ -13,6 +13,7 @@ import { peerMachine } from "./peer/machine.ts";
 import { requestMachine } from "./request/machine.ts";
 import { sessionMachine } from "./session/machine.ts";
 import { supervisorMachine } from "./supervisor/machine.ts";
+import { watchMachine } from "./watch/machine.ts";
 import { workerMachine } from "./worker/machine.ts";
 
 export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
@@ -28,6 +29,7 @@ export const catalogue: Readonly<Record<string, AnyStateMachine>> = {
   lock: lockMachine,
   candidate: candidateMachine,
   transaction: transactionMachine,
+  watch: watchMachine,
   move: moveMachine,
   worker: workerMachine,
 };

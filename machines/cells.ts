@@ -16,6 +16,7 @@ import { peerEmptyCells, peerFallThrough } from "./peer/cells.ts";
 import { requestEmptyCells, requestFallThrough } from "./request/cells.ts";
 import { sessionEmptyCells } from "./session/cells.ts";
 import { supervisorEmptyCells } from "./supervisor/cells.ts";
+import { watchEmptyCells } from "./watch/cells.ts";
 import { workerEmptyCells } from "./worker/cells.ts";
 
 /** By machine and event. Each is typed by its machine's own events and configurations. */
@@ -32,6 +33,7 @@ export const emptyCells: Readonly<Record<string, Readonly<Record<string, readonl
   lock: lockEmptyCells,
   candidate: candidateEmptyCells,
   transaction: transactionEmptyCells,
+  watch: watchEmptyCells,
   move: moveEmptyCells,
   worker: workerEmptyCells,
 };

@@ -46,6 +46,7 @@ export const probed = [
   "services/features/locks/client/calls",
   "services/features/transactions/client/calls",
   "services/features/transactions/client/unhandled-rejections",
+  "services/features/watches/client/watch",
   "services/node/open-stores",
   "services/ring/store/vnode-memory",
   "services/transfer/file-source",

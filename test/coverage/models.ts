@@ -3,6 +3,7 @@ import type { AnyStateMachine } from "xstate";
 import type { Model } from "#coverage/coverage";
 import { candidateModel } from "./models/candidate.ts";
 import { transactionModel } from "./models/transaction.ts";
+import { watchModel } from "./models/watch.ts";
 import { workerModel } from "./models/worker.ts";
 import { exchangeModel } from "./models/exchange.ts";
 import { handoffModel } from "./models/handoff.ts";
@@ -31,6 +32,7 @@ export const models: Readonly<Record<string, Model>> = Object.fromEntries(
     lockModel,
     candidateModel,
     transactionModel,
+    watchModel,
     workerModel,
   ].map((model) => [model.name, model as unknown as Model<AnyStateMachine>]),
 );

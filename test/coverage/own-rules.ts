@@ -14,6 +14,7 @@ export { requestModel } from "./models/request.ts";
 export { sessionModel } from "./models/session.ts";
 export { supervisorModel } from "./models/supervisor.ts";
 export { transactionModel } from "./models/transaction.ts";
+export { watchModel } from "./models/watch.ts";
 export { workerModel } from "./models/worker.ts";
 
 export const peerRules = defineModel(peerModel.machine, {

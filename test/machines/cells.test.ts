@@ -16,6 +16,7 @@ import { everyManagerStateIsHere, managerConfigurations } from "#machines/manage
 import { everyStateIsHere, peerConfigurations } from "#machines/peer/cells";
 import { sessionConfigurations } from "#machines/session/cells";
 import { supervisorConfigurations } from "#machines/supervisor/cells";
+import { watchConfigurations } from "#machines/watch/cells";
 import { workerConfigurations } from "#machines/worker/cells";
 
 const nothing = { taken: new Map<string, number>(), left: new Map<string, number>() };
@@ -35,6 +36,7 @@ it.each([
   ["candidate", candidateConfigurations],
   ["transaction", transactionConfigurations],
   ["lock", lockConfigurations],
+  ["watch", watchConfigurations],
   ["worker", workerConfigurations],
 ])("the table of %s knows every configuration that an event can find, and no other", (name, configurations) => {
   const found = configurationsOf(catalogue[name] as AnyStateMachine).filter(({ isTransient }) => !isTransient);

@@ -21,6 +21,7 @@ import { lockMachine } from "#machines/lock/machine";
 import { sessionMachine } from "#machines/session/machine";
 import { backOffMs, supervisorMachine } from "#machines/supervisor/machine";
 import { transitionId } from "#machines/transition-id";
+import { watchMachine } from "#machines/watch/machine";
 import { workerMachine } from "#machines/worker/machine";
 import { chartClock } from "#services/runtime/actors";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -36,6 +37,7 @@ const machines: readonly (readonly [string, AnyStateMachine, object])[] = [
   ["candidate", candidateMachine, {}],
   ["transaction", transactionMachine, {}],
   ["lock", lockMachine, {}],
+  ["watch", watchMachine, {}],
   ["worker", workerMachine, {}],
   ["supervisor", supervisorMachine, { children: ["one"], settings: defaultSettings }],
   [

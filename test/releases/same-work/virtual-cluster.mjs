@@ -1,4 +1,5 @@
 /** Starts the simulated cluster of any build, and offers it calls. Time is virtual, so every machine gets the same figures. */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
@@ -10,9 +11,12 @@ export async function loadBuild(dir) {
   const fromBuild = (path) => import(pathToFileURL(join(dir, "dist", path)).href);
   const { Cluster } = await fromBuild("simulation/cluster.js");
   const { MemoryVnodeStore } = await fromBuild("services/ring/store/vnode-memory.js");
-  // A client imports its locks and transactions on demand, but virtual time does not wait for the file system.
+  // A client imports its locks, transactions and watches on demand, but virtual time does not wait for the file system.
   await (await fromBuild("services/features/locks/client/calls.js")).loadLocks();
   await (await fromBuild("services/features/transactions/client/calls.js")).loadTransactions();
+  // Up to 0.10.0, a client has its watches from the start.
+  const watch = "services/features/watches/client/watch.js";
+  if (existsSync(join(dir, "dist", watch))) await (await fromBuild(watch)).loadWatches?.();
   const { durable } = await fromBuild("api/actors.js");
   return { Cluster, MemoryVnodeStore, durable };
 }

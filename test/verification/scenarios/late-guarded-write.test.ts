@@ -1,12 +1,14 @@
 /** GUARANTEES L6: a guarded write with an unknown outcome does not appear after the next holder has read its key. */
 import "#services/features/locks/client/locks";
 import "#services/features/transactions/client/transaction";
-import "#services/features/watches/client/watch";
 import { expect, test } from "vitest";
 import type { Message } from "#protocol/messages";
+import { loadWatches } from "#services/features/watches/client/watch";
 import type { EnsembleClient, Lock } from "#services/types/public-types";
 import { Script } from "../planted/script.ts";
 import { beginStory } from "./story.ts";
+
+await loadWatches();
 
 type Store = EnsembleClient<string>;
 const brief = { timeoutMs: 200 };

@@ -3,11 +3,12 @@ import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { loadLocks } from "#services/features/locks/client/calls";
 import { loadTransactions } from "#services/features/transactions/client/calls";
+import { loadWatches } from "#services/features/watches/client/watch";
 import { Cluster } from "#simulation/cluster";
 import { Waits } from "#simulation/workloads/waits";
 import { beginDistant, loop } from "./distant.ts";
 
-beforeAll(async () => void (await Promise.all([loadLocks(), loadTransactions()])));
+beforeAll(async () => void (await Promise.all([loadLocks(), loadTransactions(), loadWatches()])));
 
 const passingCalls = {
   get: (store) => store.get("k0"),

@@ -123,7 +123,7 @@ class ChainModel implements SearchModel<string, ChainFault> {
       yield ["the chain is given up, and a read sends the key's object again", { resolved: begun - 1 }];
   }
 
-  /** The code behind these steps is `Watches.#progress` and `OpenWatch.#confirm`. */
+  /** The code behind these steps is `Watches.#progress` and `WatchDelivery.confirm`. */
   *#watcherSteps({ begun, resolved, published, received, newest }: World): Generator<[string, Partial<World>]> {
     const next = between(received, begun).find((write) => has(published, write));
     if (next !== undefined) {
@@ -171,7 +171,7 @@ export function exploreChain(partial: Partial<ChainOptions & SearchOptions>): Se
   return search(new ChainModel(options), pack(initial), options);
 }
 
-/** Returns the changes that a watch delivers to its reader. The code behind this is `OpenWatch.#isKnown`. */
+/** Returns the changes that a watch delivers to its reader. The code behind this is `WatchDelivery.#isKnown`. */
 function eventsOf(changes: readonly number[], deletes: number): string {
   const events: number[] = [];
   let known = 0;

@@ -1,6 +1,9 @@
 /** The breaks of the rules in GUARANTEES.md, "Watches". */
 import type { Break } from "./break.ts";
 
+const delivery = "services/features/watches/client/watch-delivery.ts";
+const catchUp = "services/features/watches/client/catch-up.ts";
+
 export const watches: readonly Break[] = [
   {
     rule: "W1",
@@ -15,7 +18,7 @@ export const watches: readonly Break[] = [
   {
     rule: "W1",
     what: "a version is delivered again, or after a later one",
-    edit: ["services/features/watches/client/watch.ts", "if (isOld) return true;", ""],
+    edit: [delivery, "if (isOld) return true;", ""],
     test: "test/services/features/lists/limits.test.ts",
   },
   {
@@ -27,23 +30,19 @@ export const watches: readonly Break[] = [
   {
     rule: "W2",
     what: "a lost last change goes unnoticed",
-    edit: ["services/features/watches/client/watch.ts", "|| this.#count < count;", ";"],
+    edit: ["services/features/watches/client/watch-lifecycle.ts", "return { type: ifMissing };", ";"],
     test: "test/services/features/watches/rules.test.ts",
   },
   {
     rule: "W2",
     what: "a watch of every change skips values without a reset",
-    edit: ["services/features/watches/client/watch.ts", "|| (this.#keepsEveryChange && this.#isSynced)", ""],
+    edit: [catchUp, "|| (delivery.settings.keepsEveryChange && delivery.isSynced)", ""],
     test: "test/services/features/watches/rules.test.ts",
   },
   {
     rule: "W3",
     what: "the queue of a slow reader has no limit",
-    edit: [
-      "services/features/watches/client/watch.ts",
-      "this.#queue.size >= maxQueued && !this.#queue.replaces(key)",
-      "false",
-    ],
+    edit: [delivery, "this.#queue.size >= maxQueued && !this.#queue.replaces(key)", "false"],
     test: "test/services/features/watches/rules.test.ts",
   },
   {
@@ -55,17 +54,13 @@ export const watches: readonly Break[] = [
   {
     rule: "W4",
     what: "the cursor of a quiet watch stands still",
-    edit: [
-      "services/features/watches/client/watch.ts",
-      "if (this.#queue.size === 0 && !this.#isOver) this.#cursor = this.#nextCursor();",
-      "",
-    ],
+    edit: [delivery, "if (this.#queue.size === 0 && !this.#isOver) this.cursor = this.#nextCursor();", ""],
     test: "test/services/features/watches/rules.test.ts",
   },
   {
     rule: "W5",
     what: "a watch does not ask a new leader for the last changes",
-    edit: ["services/features/watches/client/watch.ts", "await this.#inherit(renewal);", ""],
+    edit: ["machines/watch/machine.ts", 'initial: "inheriting"', 'initial: "replaying"'],
     test: "test/services/features/lists/limits.test.ts",
   },
   {
@@ -77,7 +72,7 @@ export const watches: readonly Break[] = [
   {
     rule: "W6",
     what: "watches reconnect without a random delay",
-    edit: ["services/features/watches/client/watch.ts", "this.#ports.random.below(maxJitterMs)", "0"],
+    edit: [catchUp, "this.#ports.random.below(maxJitterMs)", "0"],
     test: "test/services/features/watches/rules.test.ts",
   },
   {
@@ -89,13 +84,13 @@ export const watches: readonly Break[] = [
   {
     rule: "W8",
     what: "a cursor passes the events that are still queued",
-    edit: ["services/features/watches/client/watch.ts", "this.#cursors.at(first.place)", "this.#nextCursor()"],
+    edit: [delivery, "this.#cursors.at(first.place)", "this.#nextCursor()"],
     test: "test/services/features/lists/cursors.test.ts",
   },
   {
     rule: "W8",
     what: "a cursor has a position during a comparison",
-    edit: ["services/features/watches/client/watch.ts", "&& (this.#place?.position ?? 0) >= this.#comparedUpTo", ""],
+    edit: [delivery, "&& (this.place?.position ?? 0) >= this.comparedUpTo", ""],
     test: "test/services/features/watches/rules.test.ts",
   },
 ];

@@ -169,7 +169,7 @@ const x5Mirror: Plant = {
       watch,
       "yield event;",
       `{ $& this.isSynced = event.type === "synced" || (this.isSynced && event.type !== "reset");
-      if (this.isSynced) ran(this.onConsistent?.()); }`,
+      if (this.isSynced) ran(this.#onConsistent?.()); }`,
     ],
   ],
   run: bank(1),

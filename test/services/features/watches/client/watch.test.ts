@@ -46,3 +46,34 @@ it("takes a change that was pushed during its listing without a replay of the hi
     });
   expect([await next(), await next(), replays]).toEqual(["put", "synced", 0]);
 });
+
+it("catches up at the next renewal after a gap, which does not postpone it, and is then live again", async () => {
+  const { cluster, next } = await watching();
+  const writer = clientOf(cluster, "writer").store;
+  await next();
+  const sinceMs = cluster.clock.now();
+  await cluster.clock.advance(600);
+  cluster.loses = (_, { messages }) => messages.some(({ type }) => type === "change");
+  await ended(cluster, writer.put("s/a", 1));
+  let replays = 0;
+  cluster.loses = (_, { messages }) => {
+    for (const one of messages)
+      if (one.type === "request" && one.op === "watch" && Buffer.from(one.value ?? []).includes("since")) replays += 1;
+    return false;
+  };
+  await ended(cluster, writer.put("s/b", 1));
+  expect([await next(), await next()]).toEqual(["put", "put"]);
+  expect(cluster.clock.now() - sinceMs).toBeLessThan(1100);
+  await cluster.clock.advance(3000);
+  expect(replays).toBe(1);
+});
+
+it("does not register if it is closed before its chart has started", async () => {
+  const cluster = await serving();
+  const { store } = clientOf(cluster, "reader");
+  await ended(cluster, store.watch({ prefix: "s/" }).close());
+  await cluster.clock.advance(2000);
+  await ended(cluster, store.put("s/a", 1));
+  await cluster.clock.advance(100);
+  expect(cluster.counts.get("change")).toBeUndefined();
+});
