@@ -1,5 +1,4 @@
 /** A process's connection to NATS. Each direction is a queue with a bandwidth, whose frames keep their order, as over TCP. */
-import type { Batch } from "#protocol/ports";
 import type { VirtualTime } from "./clock.ts";
 
 export interface ConnectionLimits {
@@ -11,6 +10,12 @@ export interface ConnectionLimits {
 
 export const unlimited: ConnectionLimits = { delayMs: 0, mbit: Infinity };
 
+/** A NATS server closes a connection that is so many bytes behind, or whose backlog takes so long to write, by default. */
+export const maxPendingBytes = 64 * 2 ** 20;
+export const writeDeadlineMs = 10_000;
+
+export type Overrun = "max_pending" | "write_deadline";
+
 export class Connection {
   /** The bytes that wait in the process because its link is busy, or that are on their way to the server. */
   unsentBytes = 0;
@@ -18,10 +23,16 @@ export class Connection {
   readonly #time: VirtualTime;
   readonly #up = { freeUs: 0, arrivalUs: 0 };
   readonly #down = { freeUs: 0, arrivalUs: 0 };
+  readonly #onClosed: (why: Overrun) => void;
   #change = { mbit: 0, untilUs: 0 };
+  /** The bytes that the process has not read. Each closing begins a new count, and loses the frames of the old one. */
+  #backlog = { bytes: 0 };
+  /** The end of the server's running write, which has taken the whole backlog of its time. */
+  #writtenUs = 0;
 
-  constructor(time: VirtualTime, limits: ConnectionLimits) {
+  constructor(time: VirtualTime, limits: ConnectionLimits, onClosed: (why: Overrun) => void) {
     this.#time = time;
+    this.#onClosed = onClosed;
     this.limits = limits;
   }
 
@@ -30,8 +41,7 @@ export class Connection {
     this.#change = { mbit, untilUs: this.#time.nowUs + forMs * 1000 };
   }
 
-  send(batch: Batch, arrive: () => void): void {
-    const bytes = bytesOf(batch);
+  send(bytes: number, arrive: () => void): void {
     this.unsentBytes += bytes;
     this.#time.at(this.#enqueue(this.#up, bytes), () => {
       this.unsentBytes -= bytes;
@@ -39,8 +49,26 @@ export class Connection {
     });
   }
 
-  receive(batch: Batch, arrive: () => void): void {
-    this.#time.at(this.#enqueue(this.#down, bytesOf(batch)), arrive);
+  /** @param arrive gets the function to call when the process reads the frame, which a paused one does later. */
+  receive(bytes: number, arrive: (read: () => void) => void): void {
+    const backlog = this.#backlog;
+    const { nowUs } = this.#time;
+    if (nowUs >= this.#writtenUs) this.#writtenUs = this.#down.freeUs;
+    const startUs = Math.max(nowUs, this.#writtenUs);
+    const arrivalUs = this.#enqueue(this.#down, bytes);
+    if (startUs === nowUs) this.#writtenUs = this.#down.freeUs;
+    backlog.bytes += bytes;
+    this.#time.at(arrivalUs, () => backlog === this.#backlog && arrive(() => (backlog.bytes -= bytes)));
+    const deadlineUs = startUs + writeDeadlineMs * 1000;
+    if (backlog.bytes > maxPendingBytes) this.#close(backlog, "max_pending");
+    else if (this.#down.freeUs > deadlineUs) this.#time.at(deadlineUs, () => this.#close(backlog, "write_deadline"));
+  }
+
+  #close(backlog: object, why: Overrun): void {
+    if (backlog !== this.#backlog) return;
+    this.#backlog = { bytes: 0 };
+    this.#down.freeUs = this.#down.arrivalUs = this.#writtenUs = 0;
+    this.#onClosed(why);
   }
 
   /** Calls back when the server has answered a ping that follows all frames so far. */
@@ -60,7 +88,7 @@ export class Connection {
 }
 
 /** Estimates the size on the wire, which has no names of fields. Encoding each frame would be much slower. */
-function bytesOf(value: unknown): number {
+export function bytesOf(value: unknown): number {
   if (typeof value === "string") return value.length + 1;
   if (typeof value !== "object" || value === null) return 2;
   if (ArrayBuffer.isView(value)) return value.byteLength + 2;

@@ -4,10 +4,11 @@
  * (the frame is then really not delivered, as when a server has just dropped a slow subscriber).
  */
 import { anyUser, type NodeName } from "#protocol/identifiers";
-import type { Message } from "#protocol/messages";
-import type { Batch, Bus, BusEvents, BusStatus, Channel, Inbox, Subscription } from "#protocol/ports";
+import type { Batch, Channel, Subscription } from "#protocol/ports";
+import { SimulatedBus, type Subscriber } from "./bus.ts";
 import type { ProcessClock, VirtualTime } from "./clock.ts";
-import { Connection, type ConnectionLimits, unlimited } from "./connection.ts";
+import { bytesOf, type ConnectionLimits, type Overrun } from "./connection.ts";
+import { type FlowFrames, flowFrames } from "./flow-frames.ts";
 import { FrameRules } from "./frame-rules.ts";
 import type { SeededRandom } from "./random.ts";
 
@@ -66,11 +67,6 @@ export interface NetworkOptions {
   readonly recode?: ((batch: Batch) => Batch) | undefined;
 }
 
-interface Subscriber {
-  readonly bus: SimulatedBus;
-  readonly onBatch: (batch: Batch) => void;
-}
-
 /** The state of one direction between two processes, which outlasts their restarts. */
 interface NetworkLink {
   readonly random: SeededRandom;
@@ -95,6 +91,12 @@ export class Network {
   conditions: LinkConditions = calmNetwork;
   /** The limits of each node's connection, and under `clients` those of every other one. By default there are none. */
   limits: Readonly<Record<string, ConnectionLimits>> | undefined;
+  /** Whether any connection has had a limit. From then on, all buses use the flow control. */
+  hasQueues = false;
+  /** The connections that the server has closed, because they were too far behind. */
+  readonly overruns: { readonly name: string; readonly why: Overrun }[] = [];
+  /** The number of tickets of the flow control so far. */
+  tickets = 0;
   /** The rules for selected kinds of frames, which apply in addition to the conditions. */
   readonly rules = new FrameRules();
   /** The subscribers, by kind of channel and then by its node or client. */
@@ -145,7 +147,11 @@ export class Network {
     observer.published(from.sender, channel, batch);
     const { connection } = from;
     if (connection === undefined) this.#forward(from, channel, batch);
-    else connection.send(batch, () => from.isSending && this.#forward(from, channel, batch));
+    else connection.send(this.#bytesOf(batch), () => from.isSending && this.#forward(from, channel, batch));
+  }
+
+  #bytesOf(batch: Batch): number {
+    return flowFrames.get(batch)?.bytes ?? bytesOf(batch);
   }
 
   /** Passes on a frame that has reached the server. */
@@ -235,25 +241,31 @@ export class Network {
 
   #deliver(from: SimulatedBus, to: Subscriber, batch: Batch, atUs: number): void {
     const { time, observer, recode } = this.options;
-    const arrive = (): void => {
-      if (!to.bus.isConnected) return;
-      to.bus.clock.enter(() => {
+    const { connection, flow } = to.bus;
+    const bytes = flow === undefined ? 0 : this.#bytesOf(batch);
+    const arrive = (read?: () => void): void => {
+      if (!to.bus.isConnected || !to.bus.clock.isAlive) return read?.();
+      return to.bus.clock.enter(() => {
+        read?.();
         if (!to.bus.isConnected) return;
         this.counts.delivered += 1;
         observer.delivered(from.sender, to.bus.sender, batch);
-        to.onBatch(recode === undefined ? batch : recode(batch));
+        flow?.windows.room.window.passed(bytes);
+        const receive = flow && flowFrames.get(batch)?.receive;
+        if (receive === undefined) to.onBatch(recode === undefined ? batch : recode(batch));
+        else receive(flow as FlowFrames, batch);
       });
     };
-    const { connection } = to.bus;
-    time.at(atUs, connection === undefined ? arrive : () => connection.receive(batch, arrive));
+    time.at(atUs, connection === undefined ? () => arrive() : () => connection.receive(bytes, arrive));
   }
 
   #undelivered(from: SimulatedBus, channel: Channel, batch: Batch): void {
-    if (!isReported(channel)) return;
+    const report = flowFrames.get(batch)?.undelivered;
+    if (report === undefined && !isReported(channel)) return;
     this.#refused.add(batch);
     this.counts.undelivered += 1;
     this.options.time.after(this.#delayUs(this.#link(from.sender, noReceiver).random), () =>
-      from.clock.enter(() => from.notifyUndelivered(channel, batch.frame)),
+      from.clock.enter(report ?? (() => from.notifyUndelivered(channel, batch.frame))),
     );
   }
 }
@@ -281,134 +293,6 @@ function nameOf(channel: Channel): string {
     case "gossip":
     case "watch":
       return "";
-  }
-}
-
-export class SimulatedBus implements Bus {
-  readonly maxFrameBytes = 1_048_064;
-  readonly maxMessageBytes = 8_388_608;
-  readonly sender: string;
-  readonly address: string;
-  readonly clock: ProcessClock;
-  readonly #user: string;
-  readonly #network: Network;
-  readonly #boot: string;
-  readonly #listeners = new Set<Partial<BusEvents>>();
-  #subscriptions: Subscription[] = [];
-  #cluster = "";
-  #frame = 0;
-  readonly #statuses: BusStatus[] = [];
-  #connected = true;
-  #closed = false;
-  #connection: Connection | undefined;
-
-  constructor(network: Network, sender: string, boot: string, clock: ProcessClock, user: string) {
-    this.#network = network;
-    this.sender = sender;
-    this.address = `${user}.${sender}-${boot}`;
-    this.#user = user;
-    this.#boot = boot;
-    this.clock = clock;
-  }
-
-  get isConnected(): boolean {
-    return this.#connected && !this.#closed;
-  }
-
-  /** Whether queued frames still reach the server. Those of a process that has closed its connection do. */
-  get isSending(): boolean {
-    return this.#connected && (this.#closed || this.clock.isAlive);
-  }
-
-  /** The queues of the connection. A process that has never had a limit has none. */
-  get connection(): Connection | undefined {
-    const { limits: all, options } = this.#network;
-    const limits = all?.[this.sender] ?? all?.["clients"];
-    if (this.#connection !== undefined) this.#connection.limits = limits ?? unlimited;
-    else if (limits !== undefined) this.#connection = new Connection(options.time, limits);
-    return this.#connection;
-  }
-
-  setBandwidth(mbit: number, forMs: number): void {
-    this.#connection ??= new Connection(this.#network.options.time, unlimited);
-    this.#connection.setBandwidth(mbit, forMs);
-  }
-
-  subscribe(channel: Channel, onBatch: (batch: Batch) => void): Inbox {
-    const subscription = this.#network.subscribe(channel, { bus: this, onBatch });
-    this.#subscriptions.push(subscription);
-    // After a drain, frames in transit still arrive while the process lives.
-    return { ...subscription, drain: async () => subscription.close() };
-  }
-
-  /** This subscription receives nothing, because the simulator takes traces from the nodes' sinks. */
-  subscribeTraces(_onBatch: (batch: Batch) => void): Subscription {
-    return { close: () => {} };
-  }
-
-  publish(channel: Channel, messages: readonly Message[]): { readonly frame: number; readonly frames: number } {
-    this.#frame += 1;
-    const frame = this.#frame;
-    if (this.isConnected && this.clock.isAlive) {
-      this.#network.send(this, channel, {
-        cluster: this.#cluster,
-        sender: this.sender,
-        boot: this.#boot,
-        user: this.#user,
-        replyTo: this.address,
-        frame,
-        messages,
-      });
-    }
-    return { frame, frames: 1 };
-  }
-
-  listen(events: Partial<BusEvents>): Subscription {
-    this.#listeners.add(events);
-    return { close: () => void this.#listeners.delete(events) };
-  }
-
-  identify(cluster: string): void {
-    this.#cluster = cluster;
-  }
-
-  flush(): Promise<void> {
-    const { connection, clock } = this;
-    if (connection === undefined) return Promise.resolve();
-    const { time } = this.#network.options;
-    return new Promise((resolve) => connection.flush(() => clock.enter(() => resolve(time.settled()))));
-  }
-
-  close(): Promise<void> {
-    if (!this.#closed) {
-      this.#closed = true;
-      this.dropSubscriptions();
-      this.#notifyStatus("closed");
-    }
-    return Promise.resolve();
-  }
-
-  /** Removes the process's subscriptions, as the server does when it notices that the process is gone. */
-  dropSubscriptions(): void {
-    for (const subscription of this.#subscriptions) subscription.close();
-    this.#subscriptions = [];
-  }
-
-  /** Breaks or restores the connection to the server. */
-  setConnected(connected: boolean): void {
-    if (this.#connected === connected || this.#closed) return;
-    this.#connected = connected;
-    // The queue keeps the order, because a change at the very end of a pause overtakes the backlog of the process.
-    this.#statuses.push(connected ? "connected" : "disconnected");
-    this.clock.enter(() => this.#notifyStatus(this.#statuses.shift() as BusStatus));
-  }
-
-  notifyUndelivered(channel: Channel, frame: number): void {
-    for (const listener of this.#listeners) listener.undelivered?.(channel, frame);
-  }
-
-  #notifyStatus(status: BusStatus): void {
-    for (const listener of this.#listeners) listener.status?.(status);
   }
 }
 

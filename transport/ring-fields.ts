@@ -110,7 +110,7 @@ export const ringShapes = {
     own: f.optional(f.tuple<OwnCommand>(own)),
     mayLose: f.optional(f.bool),
     clusterId: f.optional(f.name),
-  } satisfies f.MessageFields<RingRequest>,
+  } satisfies f.MessageFields<Omit<RingRequest, "sendWithinMs">>,
   ringResponse: {
     id: f.uint,
     end: f.oneOf(ringEnds),
@@ -122,6 +122,7 @@ export const ringShapes = {
     message: f.explanation,
     leaving: f.optional(f.bool),
     noSpace: f.optional(f.bool),
+    isOverQuota: f.optional(f.bool),
   } satisfies f.MessageFields<RingResponse>,
 };
 

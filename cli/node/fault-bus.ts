@@ -49,7 +49,7 @@ export function faultBus(bus: Bus, faults: () => NodeFaults, clock: Clock, rando
       }, delayMs);
       return neverSent;
     },
-    heldBytes: (channel) => bus.heldBytes?.(channel) ?? 0,
+    flowTo: (channel) => bus.flowTo?.(channel),
     listen: (events) => bus.listen(events),
     identify: (cluster) => bus.identify(cluster),
     flush: () => bus.flush(),

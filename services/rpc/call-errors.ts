@@ -1,6 +1,7 @@
 /** The errors of calls that end without a usable response, and the classification that all retry loops share. Each message says what the caller can do. */
 import { type ErrorCode, requestError, QuorateError } from "#common/errors";
 import { isHoldable, isLockKey } from "#protocol/operations/lock";
+import type { Withholding } from "#protocol/ports";
 import { type Command, formatCommand } from "./command.ts";
 import type { ClientOperation } from "./sending/operation.ts";
 
@@ -70,6 +71,16 @@ export function tooLarge(command: Command, maxMessageBytes: number): string {
 
 export const backlog =
   "it waited behind this client's earlier requests: make fewer calls at a time, or allow more timeoutMs";
+
+/** Says why the bus has not sent a request to a node. */
+export function withheld(node: string, why: Withholding): string {
+  return {
+    late: `it has waited for room in the link to ${node}: send less at a time, or allow more timeoutMs`,
+    absent: `node ${node} is not there`,
+    senders: `too many clients wait to send to ${node}: use fewer clients, or spread the ensembles over more nodes`,
+    memory: backlog,
+  }[why];
+}
 
 /** The error of an operation that has waited in the client until it could not finish in time. */
 export function shed(command: Command): QuorateError {

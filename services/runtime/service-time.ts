@@ -4,9 +4,10 @@
  * calls, each in its own queues. See decision 0044.
  */
 
-/** A call keeps this share of its time in reserve, up to `maxReserveMs`, for delays that the queue does not see. */
-const reserveShare = 0.25;
-const maxReserveMs = 500;
+/** A call keeps this time in reserve, for delays that the queue does not see, but between these shares of its timeout. */
+const usualReserveMs = 500;
+const minReserveShare = 0.05;
+const maxReserveShare = 0.25;
 /** The service may take this much longer than it has lately. */
 const usualTolerance = 1.25;
 /** A call may always wait for this share of its time. So an estimate that is too high cannot stop all work. */
@@ -16,7 +17,7 @@ const minWaitShare = 0.1;
 export const staleAfterMs = 10_000;
 
 export function reserveMs(timeoutMs: number): number {
-  return Math.min(maxReserveMs, reserveShare * timeoutMs);
+  return Math.min(Math.max(usualReserveMs, minReserveShare * timeoutMs), maxReserveShare * timeoutMs);
 }
 
 /** Estimates how long a call takes once it has left its queue. */
@@ -51,10 +52,9 @@ export class ServiceTime {
     this.#lastMs = durationMs;
   }
 
-  /** Whether a call that has entered its queue with `timeoutMs` must be refused when `leftMs` remain. */
-  isTooLate(leftMs: number, timeoutMs: number): boolean {
-    return (
-      leftMs <= (1 - minWaitShare) * timeoutMs && leftMs <= reserveMs(timeoutMs) + this.#tolerance * this.#expectedMs
-    );
+  /** Whether a call that has entered its queue with `timeoutMs` must be refused when `leftMs` remain. `usualMs` is a duration that is known otherwise. */
+  isTooLate(leftMs: number, timeoutMs: number, usualMs = 0): boolean {
+    const neededMs = Math.max(usualMs, reserveMs(timeoutMs) + this.#tolerance * this.#expectedMs);
+    return leftMs <= (1 - minWaitShare) * timeoutMs && leftMs <= neededMs;
   }
 }

@@ -47,7 +47,7 @@ export class ClusterIdFilter {
         }),
       subscribeTraces: (onBatch) => bus.subscribeTraces(onBatch),
       publish: (channel, messages) => bus.publish(channel, messages),
-      heldBytes: (channel) => bus.heldBytes?.(channel) ?? 0,
+      flowTo: (channel) => bus.flowTo?.(channel),
       listen: (events) => bus.listen(events),
       identify: (id) => {
         this.#id = id;

@@ -121,6 +121,7 @@ export class RootClient {
       bus.subscribe({ kind: "reply", id: bus.address }, (batch) => this.#receive(batch)),
       bus.listen({
         undelivered: (channel, frame) => this.#requests.undelivered(channel, frame),
+        withheld: (channel, message, why) => this.#requests.withheld(channel, message, why),
         status: (status) => {
           this.#requests.connection(status === "connected");
           this.#locator.connection(status === "connected");

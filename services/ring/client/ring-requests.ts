@@ -6,9 +6,17 @@
  * a request twice is harmless, because each write carries its timestamp, and each own command its id.
  */
 import type { NodeName } from "#protocol/identifiers";
-import { locate, type Located } from "#protocol/messages";
+import { locate, type Located, type Message } from "#protocol/messages";
 import { hasHandlerRun, type RingReply, type RingRequest, type RingResponse } from "#protocol/ring/ring-messages";
-import { type Batch, type Bus, type Channel, type Clock, maxSentFrameBytes } from "#protocol/ports";
+import {
+  type Batch,
+  type Bus,
+  type Channel,
+  type Clock,
+  finishMs,
+  maxSentFrameBytes,
+  type Withholding,
+} from "#protocol/ports";
 import { QuorateError } from "#common/errors";
 import { type Charge, type Lane, nextReadBytes, SendQueue, smallBytes } from "../../rpc/sending/send-queue.ts";
 import { ServiceTime } from "../../runtime/service-time.ts";
@@ -38,15 +46,19 @@ const maxSilenceMs = 1000;
  * arrives in time.
  */
 const responseMarginMs = 250;
+/** The interval of a node's quotas, after which a refused request is sent again. */
+const quotaPauseMs = 100;
 const requestOverheadBytes = 256;
 /** The next node takes over after this many bytes of values, or an eighth of the window, so that all links are used. */
 const turnBytes = 64 * 1024;
 
-export type RingCommand = Omit<RingRequest, "type" | "id" | "timeoutMs" | "clusterId">;
+export type RingCommand = Omit<RingRequest, "type" | "id" | "timeoutMs" | "clusterId" | "sendWithinMs">;
 
 /** A response with all its parts merged, or null if none arrived before the caller's timeout. */
 export type RingResult =
-  (Omit<RingResponse, "type" | "id" | "part" | "parts"> & Pick<PendingRingCall, "hasUnansweredAttempt">) | null;
+  | (Omit<RingResponse, "type" | "id" | "part" | "parts" | "isOverQuota"> &
+      Pick<PendingRingCall, "hasUnansweredAttempt">)
+  | null;
 
 export interface RingRequestPorts {
   readonly bus: Bus;
@@ -107,15 +119,11 @@ interface PendingRingCall {
   parts: { readonly from: NodeName; readonly byNumber: Map<number, RingResponse> } | undefined;
 }
 
-/** The result of a call that has waited in its window until it could not finish in time. */
-const shed: RingResult = {
-  end: "UNAVAILABLE",
-  message: `not applied, because ${callErrors.backlog}`,
-  partitions: 0,
-  replies: [],
-  missing: [],
-  hasUnansweredAttempt: false,
-};
+/** The result of a call that has waited in this client until it could not finish in time. */
+function shed({ hasUnansweredAttempt }: PendingRingCall, why = callErrors.backlog): RingResult {
+  const message = `not applied, because ${why}`;
+  return { end: "UNAVAILABLE", message, partitions: 0, replies: [], missing: [], hasUnansweredAttempt };
+}
 
 export class RingRequests {
   readonly #ports: RingRequestPorts;
@@ -194,6 +202,12 @@ export class RingRequests {
     // Drop a response that is late, is a duplicate, or comes from a node that did not get the request.
     if (call === undefined || !call.sentTo.has(batch.sender)) return;
     this.#noteContact(batch.sender, response.leaving);
+    if (response.isOverQuota === true && this.#hasTime(call)) {
+      const { clock, deadlines } = this.#ports;
+      deadlines.cancel(call.silenceTimer);
+      call.silenceTimer = deadlines.set(clock.now() + quotaPauseMs, () => this.#enqueue(call.id));
+      return undefined;
+    }
     if (response.parts <= 1) return this.#complete(call, response, response.replies);
     // If two nodes have run the request, their parts must not be mixed.
     if (call.parts === undefined || call.parts.from !== batch.sender)
@@ -231,6 +245,26 @@ export class RingRequests {
     }
   }
 
+  /** Handles a request that the bus has held and given up. It is sent again while its outcome can become known. */
+  withheld(channel: Channel, message: Message, why: Withholding): void {
+    const call = message.type === "ringRequest" ? this.#pending.get(message.id) : undefined;
+    if (call === undefined || channel.kind !== "client" || call.sent?.node !== channel.node) return;
+    this.#ports.deadlines.cancel(call.silenceTimer);
+    if (why === "absent") this.#nodes.delete(channel.node);
+    if (why === "absent" || (why === "late" && this.#hasTime(call))) this.#enqueue(call.id);
+    else this.#pending.resolve(call.id, shed(call, callErrors.withheld(channel.node, why)));
+  }
+
+  #hasTime({ deadlineMs, timeoutMs }: PendingRingCall): boolean {
+    return deadlineMs() - this.#ports.clock.now() > finishMs(timeoutMs);
+  }
+
+  /** Takes the call's request back. @returns whether the bus still held it. */
+  #withdraw({ id, sent }: PendingRingCall): boolean {
+    const flow = sent && this.#ports.bus.flowTo?.({ kind: "client", node: sent.node });
+    return flow?.withdraw("ringRequest", id) === true;
+  }
+
   #noteContact(node: NodeName, isLeaving = false): void {
     if (isLeaving) this.#nodes.delete(node);
     else this.#nodes.set(node, this.#ports.clock.now());
@@ -247,12 +281,13 @@ export class RingRequests {
     wasProbed: boolean,
     sinceMs = sent.atMs,
   ): void {
-    const { clock, deadlines } = this.#ports;
+    const { bus, clock, deadlines } = this.#ports;
     // A node behind a full link is silent for longer, and a second attempt that cannot finish would only add to the load.
     const expectedMs = call.kind?.time.recentMs(clock.now()) ?? 0;
     const shareMs = (call.deadlineMs() - call.beganMs) * silenceFraction;
     const silenceMs = call.command.own === undefined ? Math.min(maxSilenceMs, shareMs) : shareMs;
-    const pauseMs = wasProbed ? probeTimeoutMs : Math.max(probeTimeoutMs, silenceMs) + expectedMs;
+    const queuedMs = bus.flowTo?.({ kind: "client", node: sent.node })?.roundTripMs ?? 0;
+    const pauseMs = wasProbed ? probeTimeoutMs + 2 * queuedMs : Math.max(probeTimeoutMs, silenceMs) + expectedMs;
     if (clock.now() + pauseMs + expectedMs >= call.deadlineMs()) return;
     call.silenceTimer = deadlines.set(clock.now() + pauseMs, () => {
       if (call.sent !== sent) return;
@@ -268,7 +303,7 @@ export class RingRequests {
       // Another node that has ignored the probe too is no better, and a second attempt would only lengthen its queue.
       for (const [node, atMs] of this.#nodes) if (atMs <= sinceMs) this.#nodes.delete(node);
       this.#measure(call, false);
-      call.hasUnansweredAttempt = true;
+      if (!this.#withdraw(call)) call.hasUnansweredAttempt = true;
       this.#enqueue(id);
     });
   }
@@ -331,7 +366,9 @@ export class RingRequests {
         this.#nodes.delete(call.sent.node);
         this.#measure(call, false);
       }
-      this.#pending.resolve(id, call.kind?.lane.waiting.has(call) === true ? shed : null);
+      if (this.#withdraw(call))
+        this.#pending.resolve(id, shed(call, callErrors.withheld(call.sent?.node ?? "", "late")));
+      else this.#pending.resolve(id, call.kind?.lane.waiting.has(call) === true ? shed(call) : null);
     });
   }
 
@@ -423,7 +460,9 @@ export class RingRequests {
     for (const kind of this.#kinds.values())
       for (const call of kind.queue.takeAdmitted()) {
         const deadlineMs = call.deadlineMs();
-        if (kind.time.isTooLate(deadlineMs - nowMs, deadlineMs - call.beganMs)) this.#pending.resolve(call.id, shed);
+        const usualMs = this.#forecastOf(call.command)?.durationMs;
+        if (kind.time.isTooLate(deadlineMs - nowMs, deadlineMs - call.beganMs, usualMs))
+          this.#pending.resolve(call.id, shed(call));
         else admit(kind, call);
       }
     for (const id of this.#ready.splice(0)) {
@@ -455,10 +494,12 @@ export class RingRequests {
   }
 
   #toRequest(id: number): RingRequest {
-    const { command, deadlineMs } = this.#pending.get(id) as PendingRingCall;
-    const leftMs = deadlineMs() - this.#ports.clock.now();
+    const call = this.#pending.get(id) as PendingRingCall;
+    const { command } = call;
+    const leftMs = call.deadlineMs() - this.#ports.clock.now();
+    const sendWithinMs = command.op === "get" ? leftMs : leftMs - finishMs(call.timeoutMs);
     const timeoutMs = Math.max(1, leftMs - Math.min(responseMarginMs, leftMs / 5));
-    return { type: "ringRequest", id, ...command, timeoutMs, clusterId: this.#ports.clusterId() };
+    return { type: "ringRequest", id, ...command, timeoutMs, clusterId: this.#ports.clusterId(), sendWithinMs };
   }
 
   #publish(node: NodeName, batch: readonly RingRequest[]): void {

@@ -84,7 +84,7 @@ export class LinkDelays {
         if (this.#isBulk("sent", bytes)) this.#announce(bytes);
         return bus.publish(channel, messages);
       },
-      heldBytes: (channel) => bus.heldBytes?.(channel) ?? 0,
+      flowTo: (channel) => bus.flowTo?.(channel),
       listen: (events) => bus.listen(events),
       identify: (id) => bus.identify(id),
       flush: () => bus.flush(),
@@ -95,6 +95,11 @@ export class LinkDelays {
   /** Whether messages between this node and another one have queued lately. */
   get isFull(): boolean {
     return this.#timer !== null && this.#clock.now() < this.#fullUntilMs;
+  }
+
+  /** The time that a round trip between this node and its server has lately spent in a full link. */
+  get queuedMs(): number {
+    return this.isFull ? this.#pingMs(this.#clock.now()) : 0;
   }
 
   /** Returns the time by which queues may delay a message from `node`, or a round trip to it. By default, that is any node. */

@@ -59,9 +59,9 @@ it("large answers are not kept", () => {
   expect(memory.admit("c", write(2, 0)).kind).toBe("ignore");
 });
 
-it("a quota is of each user, and full again after a while or when requests end", async () => {
+it("a quota is of each user, and full again after a while or when requests end", () => {
   const time = new Time();
-  const quota = new Quota({ ...time.clock, defer: (run) => run() }, () => Promise.resolve());
+  const quota = new Quota(time.clock);
   const value = new Uint8Array(32 * 1024 * 1024);
   const peer = {};
   const ends = [quota.begin(peer, "eve", value), quota.begin(peer, "eve", value)];
@@ -71,22 +71,18 @@ it("a quota is of each user, and full again after a while or when requests end",
   ends[0]?.();
   expect(quota.begin(peer, "eve", value)).not.toBeNull();
 
-  const answered = [];
-  for (let n = 0; n < 4; n += 1) {
-    answered.push(quota.mayRespond("eve", value));
-    await Promise.resolve();
-  }
+  const answered = [1, 2, 3, 4].map(() => quota.mayRespond("eve", value.length));
   expect(answered).toEqual([true, true, false, false]);
   const located = Array.from({ length: 3000 }, () => quota.mayLocate("eve")).filter(Boolean);
   expect(located).toHaveLength(1000);
   expect(quota.mayLocate("alice")).toBe(true);
   time.ms += 100;
-  expect([quota.mayRespond("eve", value), quota.mayLocate("eve")]).toEqual([true, true]);
+  expect([quota.mayRespond("eve", value.length), quota.mayLocate("eve")]).toEqual([true, true]);
 });
 
 it("a user who keeps a node busy is refused for a moment, if others ask for something too", () => {
   const time = new Time();
-  const quota = new Quota(time.clock, () => Promise.resolve());
+  const quota = new Quota(time.clock);
   quota.worked("eve", 80);
   expect(quota.begin({}, "eve", null)).not.toBeNull();
   quota.worked("alice", 1);
@@ -109,7 +105,7 @@ it("a write of a client that was forgotten does not run again when the memory is
 
 it("users who have left make room, so that later users get limits of their own", () => {
   const time = new Time();
-  const [quota, places] = [new Quota(time.clock, () => Promise.resolve()), new PerUserLimit(1)];
+  const [quota, places] = [new Quota(time.clock), new PerUserLimit(1)];
   const memories = new RequestMemories(() => new RequestDedup(time.clock, limits));
   const [peer, value] = [{}, new Uint8Array(64 * 2 ** 20)];
   for (let n = 0; n < 300; n += 1) {

@@ -259,7 +259,7 @@ describeLong(() => {
 });
 
 limit("users that are active", async ({ figure, at }) => {
-  const quota = new Quota(new VirtualClock(), () => Promise.resolve());
+  const quota = new Quota(new VirtualClock());
   const spend = (user: string): boolean => times(maxLookups, () => quota.mayLocate(user)).every(Boolean);
   await at(() =>
     assert.notInclude(

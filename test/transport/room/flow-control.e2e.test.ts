@@ -1,4 +1,4 @@
-/** Large messages wait for room (docs/operations/NATS.md, "Large messages"). On a real nats-server with its default `max_pending`. */
+/** Data waits for room (docs/operations/NATS.md, "Flow control"), on a real nats-server with its default limits. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
@@ -24,8 +24,7 @@ const inbox: Channel = { kind: "client", node: "n1" };
 let nats: TestNats;
 
 /** These are the permissions that servers were given before there was flow control. */
-const config = `write_deadline: "10m"
-authorization { users: [
+const config = `authorization { users: [
   { user: nodes, password: p, permissions: { publish: ["quorate.c.>"], subscribe: ["quorate.c.>"] } }
   { user: shop, password: p, permissions: {
     publish: ["quorate.c.client.*.shop", "quorate.c.discover.shop"],
@@ -92,6 +91,7 @@ const bursts = [
   { sizes: Array<number>(16).fill(8e6), senders: 16 },
   { sizes: Array<number>(16).fill(8e6), senders: 1 },
   { sizes: Array<number>(90).fill(1e6), senders: 45 },
+  { sizes: Array<number>(200).fill(5e5), senders: 50 },
   ...fc.sample(fc.record({ sizes, senders: fc.integer({ min: 2, max: 20 }) }), { seed: 1, numRuns: 2 }),
 ].flatMap((burst, index) => [{ ...burst, to: "node" }, ...(index % 3 === 0 ? [{ ...burst, to: "client" }] : [])]);
 
@@ -119,20 +119,24 @@ test.each(bursts)("$sizes.length large messages of $senders senders all reach a 
 test("a small request waits only behind a large one for its own key", async () => {
   const received = await receivedBy(await busOf("nodes", "n1"), inbox);
   const client = await busOf("shop", "c1");
-  client.publish(inbox, [request(1, "a", 2e6), request(2, "a", 1), request(3, "b", 1)]);
-  client.publish(inbox, [request(4, "a", 1), request(5, "c", 1)]);
+  for (const one of [
+    request(1, "a", 2e6),
+    request(2, "a", 1),
+    request(3, "b", 1),
+    request(4, "a", 1),
+    request(5, "c", 1),
+  ])
+    client.publish(inbox, [one]);
   await eventually(() => expect(received).toHaveLength(5));
   expect(received.map(([id]) => id)).toEqual([3, 5, 1, 2, 4]);
 });
 
-test("a receiver without flow control gets its parts without any timer", async () => {
-  const older = await connectRaw({ servers: nats.url, user: "nodes", pass: "p" });
-  onTestFinished(() => older.close());
-  const frames = older.subscribe("quorate.c.client.n1.*", { callback: () => undefined });
-  await older.flush();
-  const sent = (await busOf("shop", "c1")).publish(inbox, [request(1, "a", 3e6)]);
-  await eventually(() => expect(frames.getReceived()).toBe(sent.frames));
-  expect(sent.frames).toBe(3);
+test("a held request for a node that is not there is given up without any timer", async () => {
+  const client = await busOf("shop", "c1");
+  const reasons: string[] = [];
+  client.listen({ withheld: (_channel, _message, why) => reasons.push(why) });
+  client.publish(inbox, [request(1, "a", 3e6)]);
+  await eventually(() => expect(reasons).toEqual(["absent"]));
 });
 
 test("the sender learns of a request that has found no room in time, which then never arrives", async () => {
@@ -140,12 +144,12 @@ test("the sender learns of a request that has found no room in time, which then 
   const received = await receivedBy(await busOf("nodes", "n1", link.url), inbox);
   const clock = new ManualClock();
   const client = await busOf("shop", "c1", nats.url, clock);
-  const lost: number[] = [];
-  client.listen({ undelivered: (_, frame) => lost.push(frame) });
+  const reasons: string[] = [];
+  client.listen({ withheld: (_channel, _message, why) => reasons.push(why) });
   await link.pausedFor(async () => {
-    const { frame } = client.publish(inbox, [request(1, "a", 2e6)]);
-    clock.fireAfter(5000);
-    await eventually(() => expect(lost).toEqual([frame, frame + 1]));
+    client.publish(inbox, [request(1, "a", 2e6)]);
+    clock.fireAfter(4000);
+    await eventually(() => expect(reasons).toEqual(["late"]));
   });
   client.publish(inbox, [request(2, "a", 2e6)]);
   await eventually(() => expect(received).toEqual([[2, 2e6]]));

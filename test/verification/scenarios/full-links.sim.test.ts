@@ -1,7 +1,8 @@
 /** A full link slows calls down and deposes no leader, but it does not hide a failure either: decision 0044. */
 import { expect, test, vi } from "vitest";
+import { loadWatches } from "#services/features/watches/client/watch";
 import { hungAfterMs } from "#services/runtime/disk-watch";
-import { SimulatedBus } from "#simulation/network";
+import { SimulatedBus } from "#simulation/bus";
 import { isOf, Script } from "#test/verification/planted/script";
 import { beginDistant, loop, narrow, openLoop } from "./distant.ts";
 
@@ -76,6 +77,7 @@ test("requests that queue on their way to the leader, where its pings do not, de
 });
 
 test("one large value for many watchers deposes no leader", async () => {
+  await loadWatches();
   const { s, leader, ensemble } = await beginDistant("watchers", 30);
   const epoch = s.epochOf(leader);
   let isWritten = false;
