@@ -86,6 +86,37 @@ function isFilled(name: string, scopes: readonly Syntax[]): boolean {
   );
 }
 
+/**
+ * Whether the file passes a variable to a function that writes into it. Of a function from outside, the file shows that
+ * only by calling it at load, and ignoring its result.
+ */
+function isHandedOver(name: string, scopes: readonly Syntax[]): boolean {
+  const scope = scopeOf(name, scopes) as Syntax;
+  const placeIn = (node: Syntax): number =>
+    node.type === "CallExpression" ? node.arguments.findIndex((one) => namesAlong(one)[0] === name) : -1;
+  const writes = ({ node, scopes: outer }: Source): boolean => {
+    if (scopeOf(name, outer) !== scope) return false;
+    const [callee = "", ...fields] = namesAlong((node as { callee: Syntax }).callee);
+    const owner = fields.length === 0 ? scopeOf(callee, outer) : undefined;
+    const [run] = (owner && declarationIn(owner, callee)) ?? [];
+    if (typeof run === "object" && "params" in run && run.body !== null) {
+      const parameter = nameOf(run.params[placeIn(node)]);
+      return parameter !== undefined && isWritten(parameter, around(outer[0] ?? null, run.body.start, run.body.end));
+    }
+    const between = outer.slice(outer.indexOf(scope) + 1, outer.indexOf(node));
+    return (
+      !pureGlobals.test(callee) &&
+      /^ExpressionStatement(,AwaitExpression)?$/.test(between.map(({ type }) => type).join())
+    );
+  };
+  return findInFile(scopes, (node) => placeIn(node) !== -1).some(writes);
+}
+
+function isWritten(name: string, scopes: readonly Syntax[]): boolean {
+  const answer = (): boolean => isAssigned(name, scopes) || isFilled(name, scopes) || isHandedOver(name, scopes);
+  return once(scopeOf(name, scopes) as Syntax, `writes ${name}`, answer, false);
+}
+
 function findOrigin([name = "", ...fields]: readonly string[], scopes: readonly Syntax[]): Origin {
   // TypeScript compiles an exported constant to a field of `exports`.
   if (name === "exports")
@@ -95,7 +126,7 @@ function findOrigin([name = "", ...fields]: readonly string[], scopes: readonly 
     ).map((one) => ({ ...one, node: (one.node as { right: Syntax }).right }));
   const scope = scopeOf(name, scopes);
   if (scope === undefined || ofTheRunner.test(name) || compiledImport.test(name)) return null;
-  if (isAssigned(name, scopes) || isFilled(name, scopes)) return null;
+  if (isWritten(name, scopes)) return null;
   const outer = scopes.slice(0, scopes.indexOf(scope) + 1);
   const parts = declarationIn(scope, name) ?? [];
   const sources = parts.flatMap((node): Source[] => {

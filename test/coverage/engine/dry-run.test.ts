@@ -170,6 +170,23 @@ it("shows nothing of a constant that comes from outside its file, however it is 
 });
 
 it.each([
+  "function fill(into) { into.token = process.env.DRY_RUN; } const filled = fill(settings)",
+  "const fill = (_, into) => void Object.assign(into, process.env), done = fill(1, settings)",
+  "const pass = (inner) => fill(inner), fill = (into) => (into.token = process.env.DRY_RUN), done = pass(settings)",
+  "Reflect.set(settings, 'token', process.env.DRY_RUN)",
+])("shows nothing of an object that a function fills: %s", (code) => {
+  vi.stubEnv("DRY_RUN", "secret");
+  const calls = callsOf(actionOf(`const settings = { token: "" }; ${code}; const action = () => send(settings.token)`));
+  vi.unstubAllEnvs();
+  expect(calls).toEqual([["send", "<settings.token>"]]);
+});
+
+it.each([
+  [
+    "const table = { a: 1 }, read = (from) => from.a, one = read(table); Object.freeze(table)",
+    "send(table.a)",
+    [["send", 1]],
+  ],
   ["const options = { url: process.title, tries: 3 }", "send(options)", [["send", { url: "<options.url>", tries: 3 }]]],
   ["let limit = 2 * 3", "send(limit)", [["send", 6]]],
   ["var Kind; ((Kind) => { Kind.A = 'a'; })(Kind || (Kind = {}))", "send(Kind.A)", [["send", "a"]]],
