@@ -92,6 +92,7 @@ export class SimulatedBus implements Bus {
     if (this.#flow !== undefined || !this.#network.hasQueues) return this.#flow;
     const listeners = this.#listeners;
     const ports: FlowFramePorts = {
+      nowMs: () => this.#network.options.time.nowUs / 1000,
       drawTicket: () => ++this.#network.tickets,
       takeFrames: (count) => (this.#frame += count) + 1 - count,
       send: (channel, frame, messages, extra) => this.#send(channel, frame, messages, extra),

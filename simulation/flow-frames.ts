@@ -19,7 +19,11 @@ export interface FlowFrame {
 
 export const flowFrames = new WeakMap<Batch, FlowFrame>();
 
+/** The virtual time at which a held message was published. To the protocol, its wait is a delay of the network. */
+export const heldSinceMs = new WeakMap<Message, number>();
+
 export interface FlowFramePorts extends Pick<BusEvents, "undelivered" | "sendingHeld" | "withheld"> {
+  nowMs(): number;
   drawTicket(): number;
   /** Numbers frames, and returns the first number. */
   takeFrames(count: number): number;
@@ -62,6 +66,7 @@ export class FlowFrames {
     const count = Math.max(1, Math.ceil(bytesOf(messages) / maxFrameBytes));
     const first = this.#ports.takeFrames(count);
     const bytes = Math.ceil(bytesOf(messages) / count) + signalBytes;
+    for (const message of messages) heldSinceMs.set(message, this.#ports.nowMs());
     let content = messages;
     const send = (index: number, changed?: readonly Message[]): void => {
       content = changed ?? content;

@@ -7,6 +7,7 @@ import type { NamedWitnesses, WitnessQuestion } from "#protocol/consensus/witnes
 import type { Message } from "#protocol/messages";
 import type { Batch } from "#protocol/ports";
 import type { ObservedCall, RequestObserver } from "#services/rpc/sending/observers";
+import { heldSinceMs } from "../flow-frames.ts";
 import type { Stage } from "../workloads/stage.ts";
 
 interface SentGet {
@@ -65,13 +66,13 @@ class ClientWatch {
   }
 
   sent(messages: readonly Message[]): void {
-    const atMs = this.#stage.cluster.nowMs;
+    const atMs = this.#stage.cluster.time.nowUs / 1000;
     const names = messages.filter((message) => message.type === "witnesses");
     for (const message of messages) {
       if (message.type === "witnessQuestion") this.#questions.set(message.id, { ...message, atMs });
       if (message.type !== "request" || message.op !== "get") continue;
       const named = names.find(({ ensemble }) => ensembleNameOf(ensemble) === message.ensemble);
-      const get = { atMs, named, hasResult: false };
+      const get = { atMs: (named && heldSinceMs.get(named)) ?? atMs, named, hasResult: false };
       this.#gets.set(message.id, get);
       for (const gets of this.#calls.get(`${message.ensemble}/${message.key}`) ?? []) gets.push(get);
     }
