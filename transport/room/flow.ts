@@ -6,7 +6,7 @@ import { changesLane } from "./data-messages.ts";
 import type { Parcel } from "./parcel.ts";
 import { allowanceMs, type Answer, type Ask, maxAllowanceBytes, minAllowanceBytes, repeatMs } from "./signals.ts";
 import type { Uplink } from "./uplink.ts";
-import { minWindowBytes, Window } from "./window.ts";
+import { maxWindowBytes, minWindowBytes, Window } from "./window.ts";
 
 const maxHeldWindows = 2;
 
@@ -64,13 +64,12 @@ export class Flow implements FlowState {
     return this.#request?.ticket;
   }
 
-  /** Responses may fill a few windows of the receiver's link, and of the uplink. Changes have a limit of their own. */
+  /** Responses may fill a few windows of the uplink, but those for one receiver more while the uplink has room. */
   get isBackedUp(): boolean {
     const { uplink, allHeldBytes } = this.#ports;
     const bytes = this.heldBytes - this.#changeBytes;
-    return (
-      bytes > 0 && (bytes >= maxHeldWindows * this.#sent.bytes || allHeldBytes() >= maxHeldWindows * uplink.windowBytes)
-    );
+    const competingBytes = allHeldBytes() - (uplink.isFull() ? 0 : this.heldBytes);
+    return bytes >= maxWindowBytes || (bytes > 0 && competingBytes >= maxHeldWindows * uplink.windowBytes);
   }
 
   get isBegun(): boolean {
