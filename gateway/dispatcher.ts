@@ -187,7 +187,7 @@ export class Dispatcher {
       return records;
     };
     const deadlineMs = startMs + (request.waitMs ?? 0) + (request.timeoutMs ?? internalsOf(client).ports.timeoutMs);
-    const isPaged = call === "list" || call === "changes" || call === "actor-list";
+    const isPaged = call === "list" || call === "history" || call === "changes" || call === "actor-list";
     const freeSlot = isPaged ? await this.#slots.take(user, request.ensemble, deadlineMs) : (): void => undefined;
     const waitedMs = clock.now() - startMs;
     const warnings = new Set<string>();

@@ -149,6 +149,15 @@ const event = open(
   },
 );
 
+const revision = open(
+  { type: { type: "string", enum: ["put", "delete", "expire", "purge"], description: "What has happened." } },
+  {
+    entry: { ...entrySchema, description: "With `put`: the entry that was written." },
+    atMs: integer("The leader's wall clock, in milliseconds since 1970, if it is known."),
+    user: text("The user whose request made the change, if there was one."),
+  },
+);
+
 export const errorSchema = open({
   error: {
     description: "The only field in the reply of a failed call.",
@@ -156,7 +165,9 @@ export const errorSchema = open({
       { code: text("Quorate's error code."), message: text("A human-readable description of the cause.") },
       {
         keys: arrayOf({ type: "string" }, "From `commit`: the keys whose checks have failed."),
-        cursor: text("From `list` and `changes`: the cursor that skips an entry which is too large for a reply."),
+        cursor: text(
+          "From `list`, `history` and `changes`: the cursor that skips an entry which is too large for a reply.",
+        ),
       },
     ),
   },
@@ -204,6 +215,21 @@ export const callSchemas = {
     summary: "Gives an entry a new expiry, and keeps its value and version. An absent key is `PRECONDITION_FAILED`.",
     request: request({ key, ttlMs }),
     reply: open({}),
+  },
+  history: {
+    summary: "Reads a page of the revisions of a key, oldest first. The ensemble needs the option `history`.",
+    request: request({ key }, { cursor }),
+    reply: open({ revisions: arrayOf(revision, "The revisions."), cursor: nextPage }),
+  },
+  purge: {
+    summary: "Deletes a key and its revisions.",
+    request: request({ key }, { guard }),
+    reply: open({}),
+  },
+  count: {
+    summary: "Counts entries, without reading them.",
+    request: request({ prefix }),
+    reply: open({ count: integer("The number of entries.") }),
   },
   list: {
     summary:
@@ -265,6 +291,14 @@ export const callSchemas = {
     summary: "Releases a lock. The call also succeeds if the lock was already lost or released.",
     request: request({ lock }),
     reply: open({}),
+  },
+  revoke: {
+    summary: "Takes a lock from its holders. It needs the right to write all keys.",
+    request: request(
+      { name: text("The name of the lock.") },
+      { token: text("Only the grant with this fencing token.") },
+    ),
+    reply: open({ revoked: integer("The number of revoked grants.") }),
   },
   add: {
     summary: "Adds to a counter, which starts at 0.",

@@ -10,7 +10,7 @@ import type { CallOptions, EnsembleClient, QuorateClient } from "#services/types
 
 export interface Store {
   /** The ordinary calls of the client. */
-  readonly data: ActorStore & Pick<EnsembleClient, "name" | "create" | "update" | "touch" | "delete" | "counter">;
+  readonly data: ActorStore & Omit<EnsembleClient, "snapshot">;
   /** Returns the locks of the ensemble that has the lock of this name. */
   locksFor(name: string): Promise<DetachedLocks>;
   /** Runs `work` with those locks, and again if a keyspace has been replaced by one with other shards. */

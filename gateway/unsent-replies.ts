@@ -5,7 +5,7 @@ import { busy, errorReply, type Reply } from "./replies.ts";
 /** A shorter reply is not counted, because a flush costs a round trip. */
 const minCountedLength = 16 * 1024;
 /** Only a read can still be refused after it has run. */
-const reads: ReadonlySet<string> = new Set(["get", "list", "changes", "actor-get", "actor-list"]);
+const reads: ReadonlySet<string> = new Set(["get", "list", "count", "history", "changes", "actor-get", "actor-list"]);
 
 export class UnsentReplies {
   readonly #flush: () => Promise<unknown>;

@@ -9,6 +9,7 @@ import { isName, isPeerId } from "#protocol/identifiers";
 import { hashBytes, maxKeyBytes, type LeafEntry, type StoredObject } from "#protocol/consensus/object";
 import { maxMembers } from "#protocol/consensus/quorum";
 import { isBytes } from "#common/realms";
+import { historyKeyBytes, isHistoryKey } from "#protocol/operations/history";
 import { isEscapedKey, maxStoredKeyBytes } from "#protocol/operations/stored-key";
 import { isInnerPage, segmentCount, treeHeight, type InnerPage, type SegmentPage } from "#protocol/consensus/tree";
 
@@ -132,10 +133,13 @@ export function oneOf<T extends string>(values: readonly T[]): Field<T> {
   };
 }
 
+const maxHistoryKeyBytes = maxStoredKeyBytes + historyKeyBytes;
+
 export function isKey(wire: unknown): wire is string {
-  if (typeof wire !== "string" || wire.length === 0 || wire.length > maxStoredKeyBytes || !isWhole(wire)) return false;
+  if (typeof wire !== "string" || wire.length === 0 || wire.length > maxHistoryKeyBytes || !isWhole(wire)) return false;
   if (wire.length * 3 <= maxKeyBytes) return true;
-  return Buffer.byteLength(wire) <= (isEscapedKey(wire) ? maxStoredKeyBytes : maxKeyBytes);
+  const maxBytes = isHistoryKey(wire) ? maxHistoryKeyBytes : isEscapedKey(wire) ? maxStoredKeyBytes : maxKeyBytes;
+  return Buffer.byteLength(wire) <= maxBytes;
 }
 export const key = checked<string>("a key", isKey);
 /** Requests that concern no key carry an empty one. */

@@ -38,10 +38,12 @@ export async function* bucketEntries(
 function entryOf(message: StoredMsg, config: StreamConfig, offsetMs: number): SourceEntry {
   // The subject is `$KV.BUCKET.KEY`. In a mirror, it names the original bucket.
   const key = message.subject.split(".").slice(2).join(".");
-  const entry = { place: `key ${formatArgument(key)}`, key, revision: message.seq };
+  const entry = { place: `key ${formatArgument(key)}`, key, revision: message.seq, atMs: message.time.getTime() };
   const { header } = message;
-  if (["DEL", "PURGE"].includes(header.get("KV-Operation")) || header.has("Nats-Marker-Reason"))
-    return { ...entry, value: undefined };
+  const [operation, reason] = [header.get("KV-Operation"), header.get("Nats-Marker-Reason")];
+  if (operation === "PURGE" || reason === "Purge") return { ...entry, value: undefined, removal: "purge" };
+  if (reason === "MaxAge") return { ...entry, value: undefined, removal: "expire" };
+  if (operation === "DEL" || reason !== "") return { ...entry, value: undefined };
   const value = Buffer.from(message.data);
   const lifeMs = lifeMsOf(config.allow_msg_ttl ? header.get("Nats-TTL") : "", config.max_age / 1e6);
   if (lifeMs === Infinity) return { ...entry, value };

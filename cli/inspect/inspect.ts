@@ -18,6 +18,7 @@ import { actorCommands } from "./actor-commands.ts";
 import { applicationKey } from "./application-key.ts";
 import type { InspectOptions } from "./options.ts";
 import { healthCommands } from "./health-command.ts";
+import { historyCommands } from "./history-commands.ts";
 import { kvCommands, stepDownCommand } from "./inspector-commands.ts";
 import { lockCommands } from "./lock-command.ts";
 import { placementCommands } from "./placement-command.ts";
@@ -206,6 +207,7 @@ export async function openInspector(options: OpenOptions): Promise<Inspector> {
       ...healthCommands(poller),
       ...placementCommands(poller),
       ...kvCommands(client, poller),
+      ...historyCommands(client),
       ...lockCommands(poller),
       ...actors.commands,
       ...stepDownCommand(bus, systemClock),

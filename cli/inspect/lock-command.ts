@@ -1,13 +1,19 @@
-/** Answers the page's question for the holders and waiters of a store's locks. */
+/** Answers the page's question for the holders and waiters of a store's locks, and revokes a grant. */
 import { anyUser } from "#protocol/identifiers";
 import { compareKeys } from "#protocol/operations/key-order";
-import { type Claimant, kindOfLock, lockPermits, nameOfLock } from "#protocol/operations/lock";
+import { type Claimant, fencingTokenOf, kindOfLock, lockPermits, nameOfLock } from "#protocol/operations/lock";
 import { QuorateError } from "#common/errors";
 import { storeNamed } from "#services/client/stores";
 import { internalsOf } from "#services/cluster/client-internals";
 import type { ClaimedLock } from "#services/features/lists/client/claimed-locks";
 import type { QuorateClient } from "#services/types/public-types";
-import { type ListedClaim, type ListedLock, type LockPage, locksCommand } from "#visualizer/cluster/lock-view";
+import {
+  type ListedClaim,
+  type ListedLock,
+  type LockPage,
+  locksCommand,
+  revokeCommand,
+} from "#visualizer/cluster/lock-view";
 import type { CommandArgs } from "#visualizer/server/commands";
 import { type CommandsByName, text } from "./inspector-commands.ts";
 
@@ -28,7 +34,16 @@ export function lockCommands(client: QuorateClient): CommandsByName {
     }
     return { locks: found.map(listedLock), next: "" };
   };
-  return { [locksCommand]: { changes: false, args: ["ensemble", "term", "after"], run } };
+  const revoke = async (args: CommandArgs): Promise<number> => {
+    const token = text(args, "token");
+    if (!/^\d{1,19}$/.test(token)) throw new QuorateError("INVALID_ARGUMENT", "token takes a fencing token");
+    const store = await storeNamed(client, text(args, "ensemble"));
+    return store.revoke(text(args, "name"), { fencingToken: BigInt(token) });
+  };
+  return {
+    [locksCommand]: { changes: false, args: ["ensemble", "term", "after"], run },
+    [revokeCommand]: { changes: true, args: ["ensemble", "name", "token"], run: revoke },
+  };
 }
 
 function listedLock({ key, permits, holders, waiting, claimants }: ClaimedLock): ListedLock {
@@ -43,7 +58,11 @@ function listedLock({ key, permits, holders, waiting, claimants }: ClaimedLock):
   return {
     kind: holders.some(isShared) ? "shared lock" : kind,
     name: nameOfLock(key),
-    holders: claimants.holders.slice(0, listed.claims).map(listedClaim),
+    holders: claimants.holders.slice(0, listed.claims).map((claimant, at) => ({
+      ...listedClaim(claimant),
+      token: String(fencingTokenOf(holders[at]?.token ?? [0, 0])),
+      isRevoked: claimant.isRevoked === true,
+    })),
     holding: holders.length,
     waiters: claimants.waiters.slice(0, listed.claims).map(listedClaim),
     waiting,

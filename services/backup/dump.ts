@@ -1,13 +1,17 @@
 /** Writes the data directory of a stopped node as a backup file. */
+import { tmpdir } from "node:os";
 import { QuorateError } from "#common/errors";
 import { shownRules } from "#protocol/cluster/access";
+import { isHistoryKey } from "#protocol/operations/history";
 import { hasRingEntries, readRingEntries } from "../ring/ring-dump.ts";
 import { findLosses, readDirectory } from "../storage/check/dump.ts";
 import { allOmissions, type BackupLine, entryLine, writeBackup } from "./file-format.ts";
 import { Gaps } from "./gaps.ts";
+import { historyLines } from "./history-lines.ts";
 import type { Job, ProgressSink } from "./job.ts";
 import { ringLine } from "./read-ring.ts";
 import { type FileReport, Replacement } from "./replacement.ts";
+import { SortedSpool } from "./sorted-spool.ts";
 
 export interface DumpJob extends Pick<Job, "warn" | "wording"> {
   /** `show` receives the finished share of a stage that counts no entries, from 0 to 1. */
@@ -35,20 +39,34 @@ export async function dump(dir: string, out: string, job: DumpJob): Promise<Dump
     if (!damaged.has(where))
       gaps.add(what === undefined ? where : `${where}: ${what}`, "left out, since it is damaged");
     damaged.add(where);
+    damagedKeys.add(where.slice(where.indexOf('"')));
   };
-  async function* lines(): AsyncGenerator<BackupLine> {
+  /** The damaged keys of the present ensemble, as JSON. */
+  const damagedKeys = new Set<string>();
+  let histories = new SortedSpool(tmpdir());
+  function* endEnsemble(hasHistories: boolean): Generator<BackupLine> {
+    const isDamaged = (key: string): boolean => damagedKeys.has(JSON.stringify(key));
+    if (hasHistories) yield* historyLines(histories.entries(), isDamaged);
+    histories.close();
+    damagedKeys.clear();
+    histories = new SortedSpool(tmpdir());
+  }
+  async function* lines(hasHistories: boolean): AsyncGenerator<BackupLine> {
     for await (const found of directory.read()) {
       if ("ensemble" in found) {
+        yield* endEnsemble(hasHistories);
         ensembles.push(found.ensemble);
         progress.begin(`writing ${found.ensemble}`);
         yield found;
       } else if ("damaged" in found) leaveOut(found.damaged, found.what);
       else if ("lacks" in found) gaps.add(found.lacks);
+      else if ("key" in found && isHistoryKey(found.key)) histories.set(found.key, found.value);
       else {
         yield "count" in found ? found : entryLine(found.key, found.value, found.ttlMs);
         progress.add(1, "count" in found ? 0 : found.key.length + found.value.length);
       }
     }
+    yield* endEnsemble(hasHistories);
     // The ring's reader and the check take the directory's lock themselves.
     await closeDirectory();
     for await (const found of readRingEntries(dir)) {
@@ -73,12 +91,13 @@ export async function dump(dir: string, out: string, job: DumpJob): Promise<Dump
     const omits = allOmissions.filter((kind) => kind !== "ring" && kind !== "once" && kind !== "access");
     const access = shownRules(directory.access);
     const replacement = new Replacement(gaps, progress, access);
+    const hasHistories = await directory.hasHistories();
     const count = await writeBackup(
       replacement.outputTo(out),
       directory.cluster,
-      gaps.notingMarks(lines()),
+      gaps.notingMarks(lines(hasHistories)),
       { omits, access },
-      hasRing,
+      { hasRing, hasHistories },
       gaps.list,
     );
     const report = {
@@ -93,6 +112,7 @@ export async function dump(dir: string, out: string, job: DumpJob): Promise<Dump
     };
     return { report, damage: damaged.size > 0 || hasLosses ? damageError(dir, out) : undefined };
   } finally {
+    histories.close();
     await closeDirectory();
   }
 }

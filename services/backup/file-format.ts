@@ -15,11 +15,18 @@ import { isReceiptKey, routedKeyOf } from "#protocol/operations/receipt";
 import { isAuxiliary, type SavedLock } from "#protocol/operations/saved-locks";
 import type { RingTerm } from "#protocol/ring/ring-key";
 import type { Stamp } from "#protocol/ring/ring-stamp";
+import type { HistoryLine, RevisionLine } from "./history-lines.ts";
 import type { Job } from "./job.ts";
 import { type Output, writeOutput, type WriteText } from "./output-file.ts";
 
-/** A file with entries of the ring has format 2, so that a release which would not restore them refuses it. */
-const formats = { withoutRing: 1, withRing: 2 } as const;
+/** A file has the lowest format that its parts allow, so that only a release which would not restore them refuses it. */
+const formats = { entries: 1, ring: 2, histories: 3 } as const;
+
+/** Says which parts a file may have beside entries. */
+export interface BackupParts {
+  readonly hasRing?: boolean;
+  readonly hasHistories?: boolean;
+}
 
 /** A backup may be printed to a log, and some readers take U+2028 and U+2029 for the end of a line. */
 function lineOf(value: object): string {
@@ -87,6 +94,9 @@ export interface EntryLine {
 /** A data line belongs to the ensemble of the last `EnsembleLine` before it. */
 export type DataLine = EntryLine | SavedLock;
 
+/** These lines belong to that ensemble too. */
+export type LineOfHistory = HistoryLine | RevisionLine;
+
 export interface RingLine {
   readonly ring: readonly [bucket: RingTerm, key: RingTerm];
   /** The value in base64. Null is a deletion, which only a dump has. */
@@ -95,7 +105,7 @@ export interface RingLine {
   readonly n: number;
 }
 
-export type BackupLine = EnsembleLine | DataLine | RingLine;
+export type BackupLine = EnsembleLine | DataLine | LineOfHistory | RingLine;
 
 export function entryLine(storedKey: string, bytes: Uint8Array, ttlMs: number | undefined): EntryLine {
   const value = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
@@ -130,17 +140,17 @@ function endOf(sha256: string, lacks: readonly string[] = []): BackupEnd {
  * Writes the header, the lines and their hash.
  * @param out a path or an output. A regular file gets its name only when all of it is on disk.
  * @param lacks returns the file's gaps. It is called after the last line.
- * @returns the number of lines between the header and the hash, without receipts and semaphores.
+ * @returns the number of lines between the header and the hash, without receipts, semaphores and histories.
  */
 export function writeBackup(
   out: string | Output,
   cluster: string,
   lines: AsyncIterable<BackupLine>,
   scope: BackupScope = { omits: [] },
-  hasRing = false,
+  { hasRing, hasHistories }: BackupParts = {},
   lacks: () => readonly string[] = () => [],
 ): Promise<number> {
-  const format = hasRing ? formats.withRing : formats.withoutRing;
+  const format = hasHistories ? formats.histories : hasRing ? formats.ring : formats.entries;
   const head: BackupHeader = { quorate: "backup", format, cluster, time: new Date().toISOString(), ...scope };
   const produce = (write: WriteText): Promise<number> => writeLines(write, head, lines, lacks);
   return typeof out === "string" ? writeOutput(out, produce) : out(produce);
@@ -338,8 +348,8 @@ async function* checkedLines(
     if (head === undefined) {
       head = line;
       if (head.quorate !== "backup") throw new NoBackup(name);
-      if (head.format !== formats.withoutRing && head.format !== formats.withRing)
-        throw new QuorateError("CONFIG", `${name} has format ${String(head.format)}, and this version reads 1 and 2`);
+      if (!Object.values<unknown>(formats).includes(head.format))
+        throw new QuorateError("CONFIG", `${name} has format ${String(head.format)}, and this version reads 1 to 3`);
     } else if (line.sha256 === undefined) yield line as BackupLine;
     else end = line;
   }

@@ -5,6 +5,7 @@
 import { QuorateError } from "#common/errors";
 import { keyspaceField } from "#protocol/cluster/keyspace";
 import { expiryIn, valueIn } from "#protocol/operations/expiry";
+import { isHistoryKey } from "#protocol/operations/history";
 import { nodeOf } from "#protocol/identifiers";
 import { describeKey, isLockKey } from "#protocol/operations/lock";
 import { internalsOf } from "../cluster/client-internals.ts";
@@ -13,8 +14,9 @@ import { savedLockOf } from "#protocol/operations/saved-locks";
 import { isInSnapshot, type SnapshotSink } from "../features/watches/client/snapshot.ts";
 import { decodeValue } from "../rpc/values/values.ts";
 import { type BackupLine, type DataLine, type EnsembleLine, entryLine } from "./file-format.ts";
+import { historyLines } from "./history-lines.ts";
 import { type Job, repeat, step } from "./job.ts";
-import { merged, SortedSpool } from "./sorted-spool.ts";
+import { merged, SortedSpool, type SpooledEntry } from "./sorted-spool.ts";
 
 export interface SourceOptions {
   readonly spoolDirectory: string;
@@ -22,12 +24,14 @@ export interface SourceOptions {
   readonly onDamaged: (what: string) => void;
   /** The keyspace of which the ensemble is a shard. */
   readonly keyspace: string | undefined;
+  /** Whether the format of the file allows histories. */
+  readonly hasHistories?: boolean;
 }
 
 export async function* ensembleLines(
   client: QuorateClient,
   ensemble: string,
-  { spoolDirectory, onDamaged, keyspace }: SourceOptions,
+  { spoolDirectory, onDamaged, keyspace, hasHistories = false }: SourceOptions,
   job: Job,
 ): AsyncGenerator<BackupLine> {
   const { timeoutMs, signal, progress } = job;
@@ -46,6 +50,7 @@ export async function* ensembleLines(
     progress.begin(`reading ${ensemble}`);
     return {
       takesReceipts: true,
+      takesHistories: hasHistories,
       page: (entries) => {
         for (const { key, value } of entries) pages.set(key, value);
         const bytes = entries.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
@@ -66,19 +71,29 @@ export async function* ensembleLines(
     yield { ensemble, ...(await readPlacement(client, ensemble, job)), epoch, ...keyspaceField(ensemble, keyspace) };
     yield* semaphores;
     progress.begin(`writing ${ensemble}`, totalBytes);
-    for (const entry of merged(spools.map((spool) => spool.entries()))) {
-      const value = entry.value();
+    const entries = (): Iterable<SpooledEntry> => merged(spools.map((spool) => spool.entries()));
+    for (const entry of entries()) {
       // A write during the snapshot replaces a damaged value.
       damaged.delete(entry.key);
+      const value = isHistoryKey(entry.key) ? null : entry.value();
       if (!isInSnapshot(value)) continue;
       const line = dataLine(entry.key, value);
       if (line === null) damaged.add(entry.key);
       else yield line;
       progress.add(1, entry.key.length + value.length);
     }
+    yield* historyLines(firstOf(entries()), (key) => damaged.has(key));
     for (const key of damaged) onDamaged(`${describeKey(key)} of ${ensemble}`);
   } finally {
     for (const spool of spools) spool.close();
+  }
+}
+
+/** Yields the keys of histories, which sort first. */
+function* firstOf(entries: Iterable<SpooledEntry>): Generator<SpooledEntry> {
+  for (const entry of entries) {
+    if (!isHistoryKey(entry.key)) return;
+    yield entry;
   }
 }
 

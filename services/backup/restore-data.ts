@@ -1,12 +1,13 @@
-/** Writes one data line of a backup. Each write can be repeated, because it changes nothing that exists. */
+/** Writes the data lines of a backup. Each write can be repeated, because it changes nothing that exists. */
 import { isDeepStrictEqual } from "node:util";
 import { toCodedError } from "#common/coded-error";
 import { QuorateError } from "#common/errors";
+import type { StoredRevision } from "#protocol/operations/history";
 import { internalsOf } from "../cluster/client-internals.ts";
 import type { CallOptions, EnsembleClient } from "../types/public-types.ts";
 import { shardIn } from "../rpc/tags.ts";
 import { decodeValue } from "../rpc/values/values.ts";
-import type { DataLine, EntryLine } from "./file-format.ts";
+import type { DataLine, EntryLine, LineOfHistory } from "./file-format.ts";
 import { repeat, type Timing } from "./job.ts";
 import { isClosingKey, markedHashOf } from "./restore-mark.ts";
 
@@ -46,6 +47,28 @@ export function restoreDataLine(
     if (message.includes(name)) throw cause;
     throw new QuorateError(code, `writing ${name} to ${target} failed: ${message}`, { cause });
   });
+}
+
+/** Writes lines of histories, whose entries are written already. */
+export async function restoreHistories(
+  { stores, receivers, isFilling }: Destination,
+  lines: readonly LineOfHistory[],
+  timing: Timing,
+): Promise<void> {
+  const byKey = new Map<string, StoredRevision[]>();
+  for (const line of lines) {
+    if ("history" in line)
+      for (const store of receivers) await repeat(timing, (call) => internalsOf(store).keepHistory(line.history, call));
+    else if (isFilling(line.revisionOf)) {
+      const revision = { ...line, value: Buffer.from(line.value, "base64") };
+      byKey.set(line.revisionOf, [...(byKey.get(line.revisionOf) ?? []), revision]);
+    }
+  }
+  await Promise.all(
+    Array.from(byKey, ([key, revisions]) =>
+      repeat(timing, (call) => internalsOf(shardIn(stores, key)).adoptHistory(key, revisions, call)),
+    ),
+  );
 }
 
 async function writeEntry(store: EnsembleClient, line: EntryLine, call: CallOptions): Promise<boolean> {

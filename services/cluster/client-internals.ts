@@ -6,6 +6,7 @@
 import { invariant } from "#common/errors";
 import type { ClusterHealth } from "#protocol/cluster/health";
 import type { EnsembleName, NodeName } from "#protocol/identifiers";
+import type { StoredRevision } from "#protocol/operations/history";
 import type { SavedCounter, SavedReceipt, SavedSemaphore } from "#protocol/operations/saved-locks";
 import type { ClaimedLock } from "../features/lists/client/claimed-locks.ts";
 import type { Occupancy } from "../features/lists/client/occupancy.ts";
@@ -30,6 +31,10 @@ export interface StoreInternals {
   readonly warn: Warn;
   /** Whether the store has a counter whose name begins with `prefix`. */
   hasCounter(prefix: string, options: CallOptions): Promise<boolean>;
+  /** Sets the number of revisions that the store keeps, if `count` is given. @returns that number, which is 0 for none. */
+  keepHistory(count: number | undefined, options: CallOptions): Promise<number>;
+  /** See `adoptHistory` in services/features/history/client/calls.ts. */
+  adoptHistory(key: string, revisions: readonly StoredRevision[], options: CallOptions): Promise<void>;
   /** Returns the ensemble that holds a key or a lock: the store itself, or one of its shards. */
   ensembleOf(key: string, options: CallOptions | undefined): Promise<EnsembleName>;
   /** Runs `work` with all ensembles of the store, and again if a keyspace has been replaced by one with other shards. */

@@ -4,23 +4,31 @@
  */
 import { rootEnsemble } from "#protocol/cluster/cluster-state";
 import { QuorateError } from "#common/errors";
-import { keyspaceOf, takenByShard } from "#protocol/cluster/keyspace";
+import { defaultShardReplicas, keyspaceOf, takenByShard } from "#protocol/cluster/keyspace";
 import { type EnsembleName, nodeOf } from "#protocol/identifiers";
 import type { Clock } from "#protocol/ports";
 import { tooFewNodes } from "#protocol/cluster/placement-operations";
 import { deletedName } from "#protocol/cluster/root-operations";
+import { checkRevisionCount } from "../features/history/client/calls.ts";
 import { checkName, checkOptions, invalid } from "../rpc/arguments.ts";
 import { isRetryableWhileForming } from "../rpc/call-errors.ts";
 import { keyspacesIn } from "../rpc/discovery/keyspaces.ts";
 import type { Warn } from "../rpc/warnings.ts";
 import { checkNewEnsemble } from "./cluster-arguments.ts";
-import type { CallOptions, NewEnsemble, NewPlacedEnsemble } from "../types/public-types.ts";
+import type {
+  CallOptions,
+  EnsuredEnsemble,
+  HistoryOption,
+  NewEnsemble,
+  NewPlacedEnsemble,
+} from "../types/public-types.ts";
 import { type SurveyReplies, servingPeer, statusesOf, type Discovery } from "../rpc/discovery/discovery.ts";
 
-export interface EnsurePorts {
+export interface EnsurePorts<Config> {
   readonly clock: Clock;
   readonly discovery: Discovery;
-  create(options: CallOptions): Promise<void>;
+  create(config: Config, options: CallOptions): Promise<void>;
+  keepHistory(ensemble: EnsembleName, count: number, options: CallOptions): Promise<unknown>;
 }
 
 /** The default timeout is long, because the call is typically made at startup, when other nodes may still be starting. */
@@ -33,14 +41,19 @@ export const noMoreNodes: unique symbol = Symbol("noMoreNodes");
 
 /** See `AdminClient.ensureEnsemble`. */
 export async function ensureEnsemble(
-  ports: EnsurePorts & { readonly warn: Warn },
+  ports: EnsurePorts<NewEnsemble | NewPlacedEnsemble> & { readonly warn: Warn },
   ensemble: EnsembleName,
-  config: NewEnsemble | NewPlacedEnsemble,
+  given: EnsuredEnsemble,
   options: CallOptions | undefined,
 ): Promise<void> {
   checkName("the ensemble", ensemble);
   if (ensemble === rootEnsemble) throw invalid(`the ensemble name ${rootEnsemble} is the cluster's own`);
-  const { replicas } = checkNewEnsemble(config);
+  const { history, rest } = splitHistory(given as Partial<NewEnsemble & NewPlacedEnsemble> & HistoryOption);
+  const { members, replicas } = rest ?? {};
+  const isOnlyHistory = history !== undefined && members === undefined && replicas === undefined;
+  const config = (isOnlyHistory ? { ...rest, replicas: defaultShardReplicas } : rest) as
+    NewEnsemble | NewPlacedEnsemble;
+  checkNewEnsemble(config);
   let exists = false;
   await untilServing(ports, `ensemble ${ensemble}`, options, async (within) => {
     // Look the ensemble up first, which needs neither the root ensemble nor operator rights.
@@ -54,11 +67,22 @@ export async function ensureEnsemble(
           `ensemble ${ensemble} exists with pinned members, so a dead one is not replaced despite the option replicas: ` +
             `call admin.place, or quorate cluster place ${ensemble} --replicas ${replicas}`,
         );
+      if (history !== undefined) await ports.keepHistory(ensemble, history, within(attemptMs));
       return null;
     }
-    exists ||= isListed(replies, ensemble) || (await createIfMissing(ports, within(attemptMs)));
+    exists ||= isListed(replies, ensemble) || (await createIfMissing(ports.create(config, within(attemptMs))));
     return "it exists, but has no leader: check that a majority of its nodes runs";
   });
+}
+
+/** Takes `history` out of a config. Its ensemble stores that number itself. @throws QuorateError INVALID_ARGUMENT */
+export function splitHistory<Config extends HistoryOption | undefined>(
+  config: Config,
+): HistoryOption & { rest: Config } {
+  if (typeof config !== "object" || config === null || !("history" in config)) return { rest: config };
+  const { history, ...rest } = config as HistoryOption;
+  checkRevisionCount(history);
+  return { history, rest: rest as Config };
 }
 
 /**
@@ -66,7 +90,7 @@ export async function ensureEnsemble(
  * @param attempt returns what is still missing. `within` gives the options of a step that takes at most `maxMs`.
  */
 export async function untilServing(
-  { clock }: EnsurePorts,
+  { clock }: { readonly clock: Clock },
   what: string,
   options: CallOptions | undefined,
   attempt: (within: (maxMs: number) => CallOptions) => Promise<string | null>,
@@ -104,9 +128,9 @@ function isListed(replies: SurveyReplies, ensemble: EnsembleName): boolean {
   return [...replies.values()].some(({ membership }) => membership?.ensembles.includes(ensemble) === true);
 }
 
-async function createIfMissing(ports: EnsurePorts, options: CallOptions): Promise<true> {
+async function createIfMissing(creation: Promise<void>): Promise<true> {
   try {
-    await ports.create(options);
+    await creation;
   } catch (error) {
     // The name of a keyspace or a deleted ensemble is also rejected with ENSEMBLE_EXISTS, but no such ensemble will serve.
     const isDuplicate = error instanceof QuorateError && error.code === "ENSEMBLE_EXISTS";

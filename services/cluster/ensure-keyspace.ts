@@ -9,30 +9,33 @@ import { statusesOf, type SurveyReplies } from "../rpc/discovery/discovery.ts";
 import { keyspacesByNode } from "../rpc/discovery/keyspaces.ts";
 import type { CallOptions, NewKeyspace } from "../types/public-types.ts";
 import { checkNewKeyspace } from "./cluster-arguments.ts";
-import { attemptMs, type EnsurePorts, untilServing } from "./ensure-ensemble.ts";
+import { attemptMs, type EnsurePorts, splitHistory, untilServing } from "./ensure-ensemble.ts";
 
 /** See `AdminClient.ensureKeyspace`. `ports.create` succeeds if the keyspace exists. */
 export async function ensureKeyspace(
-  ports: EnsurePorts,
+  ports: EnsurePorts<NewKeyspace | undefined>,
   name: string,
-  config: NewKeyspace | undefined,
+  given: NewKeyspace | undefined,
   options: CallOptions | undefined,
 ): Promise<void> {
+  const { history, rest: config } = splitHistory(given);
   const { shards: wanted } = checkNewKeyspace(name, config);
   await untilServing(ports, `keyspace ${name}`, options, async (within) => {
     // Look the keyspace up first, which needs neither the root ensemble nor operator rights.
     const replies = await ports.discovery.survey(`keyspace ${name}`, null, within(Infinity));
     const shards = agreedShardCount(replies, name);
     if (shards === undefined) {
-      await ports.create(within(attemptMs));
+      await ports.create(config, within(attemptMs));
       return "it exists, but not every node knows it yet";
     }
     if (wanted !== undefined && wanted !== shards) throw invalid(otherShardCount(name, shards, wanted));
     const serving = new Set([...statusesOf(replies)].flatMap((peer) => (peer.serving ? peer.ensemble : [])));
     const leaderless = shardNames(name, shards).filter((shard) => !serving.has(shard));
-    return leaderless.length === 0
-      ? null
-      : `it exists, but nobody leads ${formatList(leaderless)}: check that a majority of each shard's nodes runs`;
+    if (leaderless.length > 0)
+      return `it exists, but nobody leads ${formatList(leaderless)}: check that a majority of each shard's nodes runs`;
+    if (history !== undefined)
+      await Promise.all(shardNames(name, shards).map((shard) => ports.keepHistory(shard, history, within(attemptMs))));
+    return null;
   });
 }
 

@@ -27,6 +27,7 @@ import type { Clock, TimerHandle } from "#protocol/ports";
 import type { RingTerm } from "#protocol/ring/ring-key";
 import { callKindOf, hasEffects, type RingRequest } from "#protocol/ring/ring-messages";
 import type { Settings } from "#protocol/settings";
+import { isHistoryKey } from "#protocol/operations/history";
 import { isReceiptKey, onceOf, routedKeyOf } from "#protocol/operations/receipt";
 import { isInternalKey, userKeyOf } from "#protocol/operations/stored-key";
 import { readWatchRequest } from "#protocol/operations/watch";
@@ -129,7 +130,7 @@ export class AccessControl {
       rules,
       user,
       right,
-      keyScope(ensemble, isLockKey(key) ? nameOfLock(key) : userKeyOf(key)),
+      keyScope(ensemble, isHistoryKey(key) ? "" : isLockKey(key) ? nameOfLock(key) : userKeyOf(key)),
     );
     if (forbidden === null || (op === "lock" && readLockCommand(value)?.do === "release")) return null;
     const { start = "", end = "" } = (op === "watch" ? readWatchRequest(value) : page) ?? {};

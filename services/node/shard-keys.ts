@@ -29,7 +29,8 @@ export class ShardKeys {
   /** Returns why the leader refuses the request, or null. */
   refusal(peer: PeerHost, request: ClientRequest): string | null {
     const { op, key, value } = request;
-    const mayCreate = op === "put" || op === "create" || op === "modify" || op === "guarded" || op === "lock";
+    const mayCreate =
+      op === "put" || op === "create" || op === "modify" || op === "guarded" || op === "lock" || op === "adoptHistory";
     if (!mayCreate && op !== "commit") return null;
     const shards = this.#shards.get(peer) ?? this.#lookUp(peer);
     // A restore writes its marks and the receipts of counters into each shard.

@@ -65,6 +65,14 @@ function remedyFor({ key }: Command): string {
     : "an addition is safe to repeat only with the same id in the option once";
 }
 
+export function tooOld(command: Command, leader: string): QuorateError {
+  const advice = "upgrade every node, and then call quorate cluster finalize";
+  return requestError(
+    "INVALID_ARGUMENT",
+    `${formatCommand(command)}: its leader ${leader} runs an earlier release; ${advice}`,
+  );
+}
+
 export function tooLarge(command: Command, maxMessageBytes: number): string {
   return `${formatCommand(command)} needs more than ${maxMessageBytes} bytes, the most that a message can have: store less`;
 }

@@ -88,6 +88,7 @@ export async function writeImport(
   to: Destination,
   progress: ProgressSink,
   absent: ImportPlan["absent"] = [],
+  onSkipped: (key: string) => void = () => undefined,
 ): Promise<ImportCounts> {
   const counts = { created: 0, replaced: 0, skipped: 0, unchanged: 0 };
   let batchIndex = 0;
@@ -95,7 +96,10 @@ export async function writeImport(
     const writes = batch.map((entry, index): EntryWrite => ({ entry, wasAbsent: absent[batchIndex]?.[index] === 1 }));
     batchIndex += 1;
     const results = await Promise.allSettled(writes.map((one) => repeat(to, () => write(one, to))));
-    for (const result of results) if (result.status === "fulfilled") counts[result.value] += 1;
+    for (const [index, result] of results.entries()) {
+      if (result.status === "fulfilled") counts[result.value] += 1;
+      if (result.status === "fulfilled" && result.value === "skipped") onSkipped((batch[index] as SourceEntry).key);
+    }
     const failures = results.flatMap((result, index) =>
       result.status === "rejected" ? [{ ...(writes[index] as EntryWrite), cause: result.reason as unknown }] : [],
     );

@@ -4,11 +4,12 @@
  */
 import { tmpdir } from "node:os";
 import { maxTtlMs } from "#protocol/operations/expiry";
+import type { StoredRevision } from "#protocol/operations/history";
 import { largestValueBytes } from "#protocol/consensus/object";
 import { defaultSettings } from "#protocol/settings";
 import { checkKey, formatArgument, invalid } from "../rpc/arguments.ts";
 import { asEncoded, decodeValue, encodeValue } from "../rpc/values/values.ts";
-import { SortedSpool } from "../backup/sorted-spool.ts";
+import { SortedSpool, type SpooledEntry } from "../backup/sorted-spool.ts";
 import { writable } from "./long-json-encoder.ts";
 import { at, malformed, type SourceEntry, type SourceOptions, valueOfBytes } from "./source.ts";
 
@@ -27,6 +28,13 @@ function compactValue(bytes: Uint8Array, key: string): unknown {
   return bytes.length > maxDecodedBytes ? asEncoded(Buffer.from(bytes)) : decodeValue(bytes, key);
 }
 
+/** The value of a deletion has no bytes. */
+function unspooled(spooled: SpooledEntry): Omit<SourceEntry, "key" | "value"> & { readonly bytes: Buffer } {
+  const stored = spooled.value() as Buffer;
+  const headEnd = stored.indexOf("\n");
+  return { ...(JSON.parse(stored.toString("utf8", 0, headEnd)) as SourceEntry), bytes: stored.subarray(headEnd + 1) };
+}
+
 export class StagedEntries {
   readonly #spool = new SortedSpool(tmpdir());
   readonly #options: SourceOptions;
@@ -43,7 +51,7 @@ export class StagedEntries {
   }
 
   /** @throws QuorateError CONFIG if a client would refuse the entry. */
-  add({ place, key, value, ttlMs, endMs, revision }: SourceEntry): void {
+  add({ place, key, value, ttlMs, endMs, revision, atMs, removal }: SourceEntry): void {
     const bytes = at(this.#options.name, place, () => {
       checkKey(key);
       if (ttlMs !== undefined && !(Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= maxTtlMs))
@@ -59,8 +67,8 @@ export class StagedEntries {
     // revision comes first.
     const rank = revision === undefined ? this.#count : Number.MAX_SAFE_INTEGER - revision;
     const ordinal = String(rank).padStart(ordinalDigits, "0");
-    const head = Buffer.from(`${JSON.stringify({ place, ttlMs, endMs })}\n`);
-    this.#spool.set(JSON.stringify(key) + ordinal, bytes && Buffer.concat([head, bytes]));
+    const head = Buffer.from(`${JSON.stringify({ place, ttlMs, endMs, revision, atMs, removal })}\n`);
+    this.#spool.set(JSON.stringify(key) + ordinal, bytes === null ? head : Buffer.concat([head, bytes]));
   }
 
   /**
@@ -75,11 +83,8 @@ export class StagedEntries {
       const key = JSON.parse(spooled.key.slice(0, -ordinalDigits)) as string;
       if (this.#isLog && key === lastKey) continue;
       lastKey = key;
-      const stored = spooled.value() as Buffer | null;
-      if (stored === null) continue;
-      const headEnd = stored.indexOf("\n");
-      const { place, ttlMs, endMs } = JSON.parse(stored.toString("utf8", 0, headEnd)) as SourceEntry;
-      const bytes = stored.subarray(headEnd + 1);
+      const { place, ttlMs, endMs, bytes } = unspooled(spooled);
+      if (bytes.length === 0) continue;
       if (previous?.entry.key === key) {
         if (previous.bytes.equals(bytes) && previous.entry.ttlMs === ttlMs) continue;
         const problem = `the key ${formatArgument(key)} has another entry in ${previous.entry.place}: remove one of the two`;
@@ -96,6 +101,32 @@ export class StagedEntries {
       batchBytes += bytes.length;
     }
     if (batch.length > 0) yield batch;
+  }
+
+  /** Yields the newest revisions of each key of a log, newest first. No leader has the epoch 0 of their versions. */
+  *histories(kept: number): Generator<readonly [key: string, revisions: StoredRevision[]]> {
+    const revisions: StoredRevision[] = [];
+    let lastKey = "";
+    for (const spooled of kept > 0 && this.#isLog ? this.#spool.entries() : []) {
+      const key = JSON.parse(spooled.key.slice(0, -ordinalDigits)) as string;
+      if (key !== lastKey && revisions.length > 0) yield [lastKey, revisions.splice(0)];
+      lastKey = key;
+      if (revisions.length === kept) continue;
+      const { revision, atMs = null, removal = "delete", bytes } = unspooled(spooled);
+      const stamp = { number: 0 - revisions.length, atMs, user: null };
+      if (bytes.length === 0) revisions.push({ ...stamp, type: removal, version: "", value: bytes });
+      else revisions.push({ ...stamp, type: "put", version: `0.${revision}`, value: this.#earlierValue(key, bytes) });
+    }
+    if (revisions.length > 0) yield [lastKey, revisions];
+  }
+
+  /** An earlier revision that does not have the wanted type stays text or bytes. */
+  #earlierValue(key: string, bytes: Buffer): Uint8Array {
+    try {
+      return encodeValue(this.#valueOf("", key, bytes), largestValueBytes);
+    } catch {
+      return encodeValue(valueOfBytes(decodeValue(bytes, key) as Buffer, undefined), largestValueBytes);
+    }
   }
 
   /** A revision gets its type only here, because a superseded one need not have it. */

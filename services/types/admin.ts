@@ -29,8 +29,20 @@ export interface ReplicaCount {
 /** The options of a new placed ensemble. */
 export interface NewPlacedEnsemble extends ReplicaCount, Omit<NewEnsemble, "members"> {}
 
+/** The option of `ensureEnsemble` and `ensureKeyspace` for the histories of keys (docs/guides/HISTORY.md). */
+export interface HistoryOption {
+  /**
+   * The number of revisions to keep of each key from now on, from 1 to 64. A change needs the right to write all keys.
+   * Default: the present number, which is none at first.
+   */
+  readonly history?: number | undefined;
+}
+
+/** The options of `ensureEnsemble`. With `history` alone, a new ensemble gets three replicas. */
+export type EnsuredEnsemble = ((NewEnsemble | NewPlacedEnsemble) & HistoryOption) | { readonly history: number };
+
 /** The options of a new keyspace (docs/guides/KEYSPACES.md). `firstEpoch` and `reuseName` are those of an ensemble. */
-export interface NewKeyspace extends Pick<NewEnsemble, "firstEpoch" | "reuseName"> {
+export interface NewKeyspace extends Pick<NewEnsemble, "firstEpoch" | "reuseName">, HistoryOption {
   /** The number of shards, from 1 to 256. It never changes. Default: that of the existing keyspace, or else 16. */
   readonly shards?: number | undefined;
   /** The number of replicas of each shard, from 1 to 15 and at most the number of nodes. Default: 3. */
@@ -87,7 +99,7 @@ export interface AdminClient {
    * @example
    * await client.admin.ensureEnsemble("orders", { replicas: 3 });
    */
-  ensureEnsemble(ensemble: EnsembleName, config: NewEnsemble | NewPlacedEnsemble, options?: CallOptions): Promise<void>;
+  ensureEnsemble(ensemble: EnsembleName, config: EnsuredEnsemble, options?: CallOptions): Promise<void>;
   /**
    * Hands an ensemble to the cluster, or changes the number of replicas of an ensemble or a keyspace. It resolves when
    * the cluster has stored the number. The replicas then move in the background, and `health()` reports the ensemble

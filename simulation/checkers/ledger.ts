@@ -70,6 +70,8 @@ export class Ledger {
   readonly #replaced = new Set<PeerId>();
   /** The candidate to which a peer promised an epoch, by `label/epoch`. */
   readonly #promises = new Map<string, PeerId>();
+  /** The version of the first commit record that lists a write, by `ENSEMBLE/KEY@VERSION`. */
+  readonly #recordOf = new Map<string, string>();
   readonly #keys = new Map<string, KeyLedger>();
   readonly #views = new Map<EnsembleName, ViewLedger>();
   /** The ids that each name has had, oldest first, with the highest epoch that had a leader. */
@@ -278,6 +280,9 @@ export class Ledger {
    */
   acknowledged(name: EnsembleName, keyName: string, version: string): void {
     const ids = [...(this.#ids.get(name)?.keys() ?? [])];
+    // In an ensemble with histories, a write is acknowledged once its commit record is durable.
+    const record = [name, ...ids].map((id) => this.#recordOf.get(`${id}/${keyName}@${version}`)).findLast(Boolean);
+    if (record !== undefined) return this.acknowledged(name, commitRecordKey, record);
     const ensemble = ids.findLast((id) => firstSightOf(this.#key(id, keyName), version) !== undefined) ?? name;
     const key = this.#key(ensemble, keyName);
     const first = firstSightOf(key, version);
@@ -383,6 +388,10 @@ export class Ledger {
     if (isPlaceholder(object) && (known === undefined || sameBytes(known.hash, object.hash))) return;
     if (known === undefined) {
       key.byBallot.set(name, object);
+      for (const write of object.key === commitRecordKey ? (decodeCommitRecord(object.value) ?? []) : []) {
+        const listed = `${ensemble}/${write.key}@${write.version}`;
+        if (!this.#recordOf.has(listed)) this.#recordOf.set(listed, object.version);
+      }
       if (!key.firstBallot.has(object.version))
         key.firstBallot.set(object.version, { ballot, atMs: this.#options.nowMs() });
       return;

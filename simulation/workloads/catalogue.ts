@@ -4,6 +4,7 @@ import { actors } from "./actors/actors.ts";
 import { bank } from "./bank/bank.ts";
 import { expiry } from "./expiry/expiry.ts";
 import { gateway } from "./gateway/gateway.ts";
+import { histories } from "./histories/histories.ts";
 import { keys } from "./keys/keys.ts";
 import { load } from "./load/load.ts";
 import { locks } from "./locks/locks.ts";
@@ -22,6 +23,7 @@ export const catalogue: Readonly<Record<WorkloadName, WorkloadKind>> = {
   sharers,
   bank,
   locks,
+  histories,
   actors,
   gateway,
   ring,

@@ -4,6 +4,7 @@ export const workloadNames = [
   "sharers",
   "bank",
   "locks",
+  "histories",
   "gateway",
   "actors",
   "ring",

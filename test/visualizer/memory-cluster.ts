@@ -3,6 +3,7 @@ import { onTestFinished } from "vitest";
 import { ClusterClock } from "#api/test-cluster/clocks";
 import { NodeProcess } from "#api/test-cluster/node-process";
 import { assembleClient } from "#api/wiring/assemble-client";
+import { historyCommands } from "#cli/inspect/history-commands";
 import { kvCommands } from "#cli/inspect/inspector-commands";
 import { lockCommands } from "#cli/inspect/lock-command";
 import { placementCommands } from "#cli/inspect/placement-command";
@@ -47,7 +48,12 @@ export async function startInspectedCluster(
   const inspector = await startInspector({
     ...{ bus: network.bus("inspector", "b1"), random, port: 0, machines: catalogue, cluster: "test" },
     clock: { ...systemClock, now: () => systemClock.now() + skippedMs },
-    commands: { ...kvCommands(client), ...lockCommands(client), ...placementCommands(client) },
+    commands: {
+      ...kvCommands(client),
+      ...historyCommands(client),
+      ...lockCommands(client),
+      ...placementCommands(client),
+    },
     log: { write: () => {} },
     ...access,
   });

@@ -19,6 +19,15 @@ export interface ReadEntry extends KeyFacts {
   readonly isTagged: boolean;
 }
 
+/** An item of the reply to `kv.history`. `value` has the lines that say what a put has changed, unless values are hidden. */
+export type ListedRevision = {
+  readonly type: string;
+  readonly atMs: number | null;
+  readonly user: string;
+  readonly version: string;
+  readonly value?: readonly string[];
+};
+
 export interface KeyForm extends KeyName {
   readonly value: string;
   /** Whether `value` is tagged JSON, as in an export. */

@@ -4,6 +4,9 @@ import type { LocksReport } from "#protocol/trace";
 /** The command that returns a `LockPage` of an `ensemble`: the locks `after` a key whose names have the `term`. */
 export const locksCommand = "locks.list";
 
+/** The command that revokes the grant with a `token`, of the lock with a `name` in an `ensemble`. */
+export const revokeCommand = "locks.revoke";
+
 export type ListedClaim = {
   /** The client's user and machine, as in `billing@web-1`. It is empty if that is not known. */
   readonly who: string;
@@ -12,6 +15,9 @@ export type ListedClaim = {
   /** `shared`, or the part of a semaphore, such as `2 of 5`. It is empty for an exclusive claim. */
   readonly share?: string;
   readonly grantedAtMs?: number | null;
+  /** The fencing token of a holder. */
+  readonly token?: string;
+  readonly isRevoked?: boolean;
 };
 
 /** The counts are exact, and the lists have only the first claims. */

@@ -16,6 +16,7 @@ import { Discovery } from "../../rpc/discovery/discovery.ts";
 import { versionOf } from "../../consensus/leader/results.ts";
 import type { Gate } from "../../consensus/gate.ts";
 import { encodeModification, type ByteModifier } from "../../consensus/leader/modifiers.ts";
+import { keepHistory } from "../../features/history/client/calls.ts";
 import type { CallOptions } from "../../types/public-types.ts";
 import { decodeRequest, decodeState, encodeRequest, encodeState } from "./state-codec.ts";
 
@@ -150,6 +151,9 @@ export class RootClient {
       return decodeState(response.value);
     });
   }
+
+  readonly keepHistory = (ensemble: string, count: number, options: CallOptions): Promise<number> =>
+    keepHistory(this.#requests, ensemble, count, options);
 
   /** Makes the next command search for the leader. */
   forgetLeader(): void {

@@ -6,6 +6,7 @@ import { keyspaceField } from "#protocol/cluster/keyspace";
 import { commitRecordKey, decodeCommitRecord, type RecordedWrite } from "#protocol/operations/commit";
 import { ensembleNameOf } from "#protocol/cluster/ensemble-id";
 import { decodeReading, expiryClockKey, expiryIn, valueIn } from "#protocol/operations/expiry";
+import { historyKey, isHistoryKey } from "#protocol/operations/history";
 import { nodeOf } from "#protocol/identifiers";
 import { type SavedLock, savedLockOf } from "#protocol/operations/saved-locks";
 import { isLockKey } from "#protocol/operations/lock";
@@ -32,7 +33,7 @@ export type DumpItem =
       readonly replicas?: number;
       readonly keyspace?: string | null;
     }
-  /** An entry or the receipt of a transaction, with its key in the stored form. */
+  /** An entry, the receipt of a transaction or a part of a history, with its key in the stored form. */
   | { readonly key: string; readonly value: Uint8Array; readonly ttlMs?: number }
   | SavedLock
   /** A key that is left out. `damaged` has the form of `Finding.where`. */
@@ -44,6 +45,7 @@ export interface Directory {
   readonly cluster: string;
   /** The access rules that the node knew last. */
   readonly access: readonly AccessRule[];
+  hasHistories(): Promise<boolean>;
   read(): AsyncGenerator<DumpItem>;
   close(): Promise<void>;
 }
@@ -77,6 +79,11 @@ export async function readDirectory(dir: string): Promise<Directory> {
     return {
       cluster: metadata.cluster,
       access,
+      hasHistories: async () => {
+        for (const label of isPreviousFormat ? [] : metadata.peers.keys())
+          if (await hasHistories(parseLabel(label).id, stored)) return true;
+        return false;
+      },
       async *read() {
         yield* readAll(metadata, known, stored, isPreviousFormat);
         yield* unreadable;
@@ -100,6 +107,12 @@ function noMetadataError(dir: string): QuorateError {
 export async function findLosses(dir: string, options?: CheckOptions): Promise<readonly Finding[]> {
   const { findings } = await checkStore(dir, options);
   return findings.filter(({ severity, part }) => severity === "damage" && part !== "promises" && part !== "high-water");
+}
+
+/** The setting sorts before all other keys. */
+async function hasHistories(ensemble: string, objects: StoredObjects): Promise<boolean> {
+  for await (const [key] of objects.of(ensemble)) return key === historyKey;
+  return false;
 }
 
 async function* readAll(
@@ -185,7 +198,8 @@ function* userDataIn(key: string, value: Uint8Array, reading: number): Generator
   const expiry = expiryIn(value);
   const ageMs = Math.max(0, reading - (expiry?.stamp ?? reading));
   const ttlMs = Math.max(1, (expiry?.ttlMs ?? 0) - ageMs);
-  if (!isLockKey(key)) {
+  if (isHistoryKey(key)) yield { key, value };
+  else if (!isLockKey(key)) {
     if (expiry === null) yield { key, value };
     else if (expiry.session === "") yield { key, value: valueIn(value), ttlMs };
   } else {

@@ -73,6 +73,7 @@ export class Caller {
     const process = { stage: this.#stage, client: this.client, random: this.#random, ask: this.#ask };
     const keys = this.#useKeys();
     const turns = this.#takeTurns();
+    const audits = this.#audit();
     const pair = usePair(process);
     const mailbox = useMailbox(process);
     // The type demands a program for each call, so a new call of the gateway cannot be left out.
@@ -83,6 +84,10 @@ export class Caller {
       update: keys,
       delete: keys,
       touch: this.#touchEntries(),
+      history: audits,
+      purge: audits,
+      count: audits,
+      revoke: audits,
       list: pair,
       commit: pair,
       changes: this.#random.chance(0.5) ? this.#follow() : this.#writeBack(),
@@ -150,6 +155,23 @@ export class Caller {
       const reply = await this.#ask<{ total: number }>("add", { name, amount: 0 });
       if (reply.error === undefined && reply.total !== 0 && isSameEra())
         this.#stage.found("counters", `the deleted counter ${name} has the total ${reply.total}`);
+    }
+  }
+
+  /** A revoked lock is not renewed, and nothing remains of a purged key. */
+  async #audit(): Promise<void> {
+    const stage = this.#stage;
+    for (let turn = 0; stage.setup.workloads?.includes("histories") === true && !stage.isHealed; turn += 1) {
+      await this.#rest(3000);
+      const key = `audit/${this.client.name}/${turn}/`;
+      const held = await this.#ask<{ lock: string }>("acquire", { name: key, ttlMs: 3000 });
+      const isRevoked = held.error === undefined && (await this.#ask("revoke", { name: key })).error === undefined;
+      if (isRevoked && (await this.#ask("renew", { lock: held.lock })).error === undefined)
+        stage.found("gateway", `the revoked lock ${key} is renewed`);
+      if ((await this.#ask("put", { key, value: "secret" })).error !== undefined) continue;
+      if ((await this.#ask("purge", { key })).error !== undefined) continue;
+      const left = JSON.stringify([await this.#ask("history", { key }), await this.#ask("count", { prefix: key })]);
+      if (/"secret"|"count":1/.test(left)) stage.found("gateway", `the purged key ${key} has left ${left}`);
     }
   }
 

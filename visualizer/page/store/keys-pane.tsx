@@ -16,6 +16,7 @@ import { hello, phase } from "../state/model.ts";
 import { textParam } from "../state/route.ts";
 import { store } from "../state/selection.ts";
 import { KeyList, Lifetime, valueText } from "./key-list.tsx";
+import { Revisions } from "./revisions.tsx";
 import { StoreHeading } from "./store-heading.tsx";
 
 const operations = {
@@ -74,6 +75,13 @@ async function run(operation: KeyOperation): Promise<void> {
   if (operation !== "get") await read(asked);
 }
 
+async function revert(to: string, version: string): Promise<void> {
+  const { ensemble, key: name } = form.peek();
+  const { ok, code, message } = await command("kv.revert", { ensemble, key: name, to, version });
+  await run("get");
+  if (!ok) last.value = { code, text: `${code}: ${message}` };
+}
+
 export function KeysPane() {
   const { commands } = hello.value;
   const owner = store.value;
@@ -111,6 +119,13 @@ export function KeysPane() {
         <Form commands={commands} />
         {!commands.includes("kv.put") && (
           <p class="empty">Reading only: the inspector was started without --controls.</p>
+        )}
+        {stored.value !== null && isFor(stored.value, form.value) && (
+          <Revisions
+            of={stored.value}
+            readAt={stored.value.readAt}
+            revert={commands.includes("kv.revert") ? (to, version) => void revert(to, version) : undefined}
+          />
         )}
       </section>
     </>

@@ -1,7 +1,15 @@
 /** Locks, elections and semaphores as the leader knows them: who holds each, and who waits for it. */
 import { useSignal } from "@preact/signals";
-import { type ListedClaim, type ListedLock, type LockPage, locksCommand, tracedLock } from "../../cluster/lock-view.ts";
+import {
+  type ListedClaim,
+  type ListedLock,
+  type LockPage,
+  locksCommand,
+  revokeCommand,
+  tracedLock,
+} from "../../cluster/lock-view.ts";
 import { lastKnown } from "../../history/known.ts";
+import { command } from "../state/connection.ts";
 import { calm, hello, isLive, knowledge, shownTime } from "../state/model.ts";
 import { reads } from "../state/reads.ts";
 import { go, route } from "../state/route.ts";
@@ -127,27 +135,44 @@ function Row(props: ListedLock & { readonly traced: readonly Pick<ListedLock, "k
           </button>
         )}
       </th>
-      <Claims claims={holders} count={holding} />
-      <Claims claims={waiters} count={waiting} />
+      <Claims name={name} claims={holders} count={holding} />
+      <Claims name={name} claims={waiters} count={waiting} />
     </tr>
   );
 }
 
-function Claims({ claims, count }: Readonly<{ claims: readonly ListedClaim[]; count: number }>) {
+function Claims({ name, claims, count }: Readonly<{ name: string; claims: readonly ListedClaim[]; count: number }>) {
+  const failure = useSignal("");
+  const revoke = async (token: string): Promise<void> => {
+    if (!confirm(`Take ${name} from this holder?`)) return;
+    const { ok, message } = await command(revokeCommand, { ensemble: store.peek(), name, token });
+    failure.value = ok ? "" : message;
+  };
   reads(calm.value);
   const now = isLive.value && hello.value.mode === "live" ? Date.now() : shownTime.peek();
   return (
     <td data-claims={count}>
-      {claims.map(({ who, session, share, grantedAtMs }) => (
+      {claims.map(({ who, session, share, grantedAtMs, token, isRevoked }) => (
         <p data-holder={session}>
           {who || "a client"}{" "}
           <span class="hint">
-            {[share, grantedAtMs && `for ${durationText(now - grantedAtMs)}`, `session ${session}`]
+            {[
+              isRevoked && "revoked",
+              share,
+              grantedAtMs && `for ${durationText(now - grantedAtMs)}`,
+              `session ${session}`,
+            ]
               .filter(Boolean)
               .join(", ")}
-          </span>
+          </span>{" "}
+          {token && !isRevoked && hello.value.commands.includes(revokeCommand) && (
+            <button type="button" class="link" data-revoke onClick={() => void revoke(token)}>
+              revoke
+            </button>
+          )}
         </p>
       ))}
+      {failure.value && <p class="problem">{failure.value}</p>}
       {count === 0 ? "nobody" : count > claims.length && `and ${count - claims.length} more`}
     </td>
   );
