@@ -7,6 +7,7 @@ import { workers } from "./actors/workers.ts";
 import { ensembles } from "./ensembles.ts";
 import { footprint } from "./footprint.ts";
 import { gateway } from "./gateway.ts";
+import { count, history } from "./history.ts";
 import { imports } from "./imports.ts";
 import { inspector } from "./inspector.ts";
 import { keyspace } from "./keyspace.ts";
@@ -44,6 +45,8 @@ export const defaultParts: readonly Part[] = [
   start,
   ensembles,
   lists,
+  history,
+  count,
   watches,
   unrelated,
   locks,

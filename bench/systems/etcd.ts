@@ -176,6 +176,7 @@ export const etcd: System = {
           put: (key, bytes = value) => client.put(key).value(Buffer.from(bytes)).exec(),
           get: async (key) => (await client.get(key).exec()).kvs[0]?.mod_revision ?? "0",
           list: async (prefix) => (await client.getAll().prefix(prefix).exec()).kvs.length,
+          count: (prefix) => client.getAll().prefix(prefix).count(),
           putMany: (keys) =>
             client.kv.txn({ success: keys.map((key) => ({ request_put: { key: Buffer.from(key), value } })) }),
           acquire: (name) => acquire(client, name),

@@ -54,6 +54,10 @@ class Watch implements Cluster {
     return this.#kv;
   }
 
+  async keeping(history: number): Promise<KV> {
+    return new Kvm(this.#connection as NatsConnection).create("revisions", { replicas: 3, history });
+  }
+
   readonly put = async (key: string): Promise<unknown> => {
     if (this.#kv === undefined) throw new Error("no bucket yet");
     return this.#kv.put(key, value);
@@ -141,6 +145,10 @@ async function start(dir: string, syncs: boolean, links?: Links): Promise<Runnin
           const entries = [];
           for await (const entry of await (await kv()).history({ key: `${prefix}>` })) entries.push(entry);
           return entries.length;
+        },
+        keeping: async (revisions) => {
+          const revised = await cluster.keeping(revisions);
+          return (key) => revised.put(key, value);
         },
         update: async (key, version) => (await kv()).update(key, value, Number(version)),
       },

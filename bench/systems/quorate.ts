@@ -209,7 +209,14 @@ export async function startQuorate(
     const formedAtMs = await create(client, names, namesOf(nodes));
     return {
       firstPutMs: await firstPutAfter(began, () => watch.put("ready")),
-      store: storeOf(names.map((name) => client.ensemble<Uint8Array>(name))),
+      store: {
+        ...storeOf(names.map((name) => client.ensemble<Uint8Array>(name))),
+        keeping: async (history) => {
+          await client.admin.ensureEnsemble("revisions", { members: namesOf(nodes), history });
+          const revised = client.ensemble("revisions");
+          return (key) => revised.put(key, value);
+        },
+      },
       cluster: watch,
       client,
       dir,
@@ -241,6 +248,7 @@ function storeOf(stores: readonly EnsembleClient<Uint8Array>[]): Running["store"
     put: (key, bytes = value) => of(key).put(key, bytes),
     get: async (key) => (await of(key).get(key))?.version ?? "",
     list: async (prefix) => (await only.list({ prefix }).toArray()).length,
+    count: (prefix) => only.count({ prefix }),
     acquire: (name) => only.acquire(name),
     update: async (key, version) => (await of(key).update(key, String(version), value)).version,
     commit: async ([first, firstVersion], [second, secondVersion]) => {

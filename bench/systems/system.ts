@@ -29,6 +29,10 @@ export interface Store {
   readonly commit?: (first: Versioned, second: Versioned) => Promise<readonly [Version, Version]>;
   /** Reads all entries with a prefix that ends in a dot. Answers their number. */
   readonly list?: (prefix: string) => Promise<number>;
+  /** Counts the keys with a prefix. */
+  readonly count?: (prefix: string) => Promise<number>;
+  /** Returns the `put` of a store that keeps so many revisions of each key. */
+  readonly keeping?: (revisions: number) => Promise<(key: string) => Promise<unknown>>;
   /** Puts up to 100 keys with one request. A system has it if filling it with single puts would take too long. */
   readonly putMany?: (keys: readonly string[]) => Promise<unknown>;
   /** Waits until it holds the lock. */

@@ -1,4 +1,4 @@
-/** Compares the histories that clients have read with the writes that they have made (H1 to H3). */
+/** Compares the histories that clients have read with the writes that they have made (H1 to H3 of docs/reference/GUARANTEES.md). */
 import type { Revision } from "#services/types/public-types";
 import { rankOf } from "./history.ts";
 

@@ -97,6 +97,25 @@ it("gives only the latest revision its type, and reads an empty bucket", async (
   expect((await pull("empty")).out).toContain("0 entries");
 });
 
+it("brings the revisions into an ensemble that keeps histories, once", async () => {
+  const bucket = await create("revised", { history: 5 });
+  for (const value of ["too old", "not JSON", "2", "3"]) await bucket.put("k", value);
+  await bucket.put("gone", "1");
+  await bucket.delete("gone");
+  const client = await cluster().connect();
+  await client.admin.ensureEnsemble("revised", { replicas: 1, history: 3 });
+  const [store, atMs] = [client.ensemble("revised"), (await bucket.get("k"))?.created.getTime()];
+  for (const _ of ["first", "repeated"]) {
+    expect(await quorate("kv import revised --type json --from-nats-kv revised --nats", as("app"))).toMatchObject({
+      code: 0,
+      err: "",
+    });
+    const { version } = (await store.get("k"))!;
+    expect(await store.history("k")).toMatchObject([{ value: "not JSON" }, { value: 2 }, { value: 3, version, atMs }]);
+    expect(await store.history("gone")).toMatchObject([{ value: 1 }, { type: "delete" }]);
+  }
+});
+
 it("reads a bucket with many unused revisions, and the keys that move while it is read", async () => {
   const bucket = await create("sparse");
   const keys = Array.from({ length: 300 }, (_, index) => `k${index}`);

@@ -31,6 +31,7 @@ const requests: Record<CallName, object> = {
   ...{ acquire: { name, ttlMs: 3000 }, renew: { lock }, release: { lock }, add: { name } },
   ...{ "actor-send": { name, id: key, event: { type: "A" } }, "actor-get": { name, id: key } },
   ...{ touch: { key, ttlMs: 3000 }, "actor-start": { name, id: key } },
+  ...{ history: { key }, purge: { key }, count: { prefix: key }, revoke: { name }, "delete-counter": { name } },
   "actor-list": { name, index: key },
 };
 const request = fc.constantFrom(...Object.entries(requests)).map(([call, fields]) => {

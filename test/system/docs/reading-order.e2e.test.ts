@@ -59,6 +59,12 @@ it("docs/guides/LOCKS.md: the program, and the command line", async () => {
   expect(page.outputOf("lock backup")).toMatch(/^(waiting for the lock backup\n)?only one machine does this\n$/);
 });
 
+it("docs/guides/HISTORY.md: the program, and the command line", async () => {
+  await follow("docs/guides/HISTORY.md");
+  expect(page.outputOf("flags.mjs")).toBe("put false any\nput true any\ndelete undefined any\n");
+  expect(page.outputOf("kv history")).toMatch(/any +put +\S+ +true\n.* any +delete\n$/);
+});
+
 it("docs/guides/LISTS.md: the program, and the command line", async () => {
   await follow("docs/guides/LISTS.md");
   expect(page.outputOf("jobs.mjs")).toBe(

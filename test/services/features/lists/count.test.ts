@@ -1,4 +1,4 @@
-/** Law: `count` is the length of a list at that moment (H4). */
+/** Law: `count` is the length of a list at that moment (S6). */
 import { expect, it } from "vitest";
 import type { Selector } from "#services/types/public-types";
 import { streamOf } from "#simulation/random";

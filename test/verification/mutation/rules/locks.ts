@@ -214,4 +214,16 @@ export const locks: readonly Break[] = [
     edit: ["services/features/locks/lock-sessions.ts", "known.filter((one) => one.owner === owner)", "known"],
     test: "test/services/features/locks/lock-sessions.test.ts",
   },
+  {
+    rule: "L15",
+    what: "a revoked grant guards writes",
+    edit: ["services/features/locks/locks.ts", "&& !holder.isRevoked", ""],
+    test: "test/services/features/locks/revoke.test.ts",
+  },
+  {
+    rule: "L15",
+    what: "a holder is not told of a revocation",
+    edit: ["services/features/locks/lock-operations.ts", "...(revoked.length > 0 && { revoked }),", ""],
+    test: "test/services/features/locks/revoke.test.ts",
+  },
 ];
