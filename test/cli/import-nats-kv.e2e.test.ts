@@ -105,7 +105,7 @@ it("brings the revisions into an ensemble that keeps histories, once", async () 
   const client = await cluster().connect();
   await client.admin.ensureEnsemble("revised", { replicas: 1, history: 3 });
   const [store, atMs] = [client.ensemble("revised"), (await bucket.get("k"))?.created.getTime()];
-  for (const _ of ["first", "repeated"]) {
+  for (let run = 0; run < 2; run++) {
     expect(await quorate("kv import revised --type json --from-nats-kv revised --nats", as("app"))).toMatchObject({
       code: 0,
       err: "",
