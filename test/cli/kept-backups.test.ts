@@ -75,7 +75,7 @@ const whole = backupText([head, ...entries(50)]).text;
 
 it.each([
   ["is cut off", whole.slice(0, -30), true],
-  ["is of a later release", whole.replace('"format":2', '"format":3'), true],
+  ["is of a later release", whole.replace('"format":2', '"format":4'), true],
   ["is compressed", gzipSync(whole), true],
   ["is empty", "", false],
   ["is no backup", "a note\n".repeat(1000), false],

@@ -176,7 +176,7 @@ it("damage of the file is found before anything is written", async () => {
   await refuses(sound.subarray(0, sound.lastIndexOf("\n", sound.length - 2) + 1), "CORRUPT");
   await refuses(Buffer.concat([sound, sound]), "CORRUPT");
   await refuses(Buffer.from("hello\n"), "CONFIG");
-  await refuses(Buffer.from(sound.toString().replace('"format":1', '"format":3')), "CONFIG");
+  await refuses(Buffer.from(sound.toString().replace('"format":1', '"format":4')), "CONFIG");
   await refuses(Buffer.alloc(0), "CORRUPT");
   expect(await client.ensembles()).not.toContain("damaged");
 });

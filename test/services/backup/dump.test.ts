@@ -54,6 +54,7 @@ function finding(items: storeDump.DumpItem[], ring: ringDump.RingDumpItem[] = []
   vi.spyOn(storeDump, "readDirectory").mockResolvedValue({
     cluster: "demo",
     access: [],
+    hasHistories: async () => false,
     read: () => streamOf(items),
     close,
   });

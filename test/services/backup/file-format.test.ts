@@ -52,9 +52,9 @@ describe("the writer", () => {
   async function written(all: readonly BackupLine[], hasRing = false, lacks?: string[]) {
     const [steps, blocks]: [Steps, string[]] = [new Steps(), []];
     const out: Output = (produce) => produce(steps.of("write", async (block: string) => void blocks.push(block)));
-    expect(await writeBackup(out, "demo", streamOf(all), { omits: ["ring"] }, hasRing, lacks && (() => lacks))).toBe(
-      all.length,
-    );
+    expect(
+      await writeBackup(out, "demo", streamOf(all), { omits: ["ring"] }, { hasRing }, lacks && (() => lacks)),
+    ).toBe(all.length);
     expect(steps.done).toEqual(blocks.map(() => "write"));
     return [...blocks];
   }
@@ -160,9 +160,9 @@ describe("a file is refused, and closed", () => {
     ["is other JSON", ['{"key":"k"}\n'], "CONFIG", foreign],
     [
       "has a later format",
-      [backupText([], { format: 3 }).text],
+      [backupText([], { format: 4 }).text],
       "CONFIG",
-      /has format 3, and this version reads 1 and 2/,
+      /has format 4, and this version reads 1 to 3/,
     ],
     ["is compressed", [gzipSync(text)], "CONFIG", /^f is compressed: <decompress>$/],
   ])("if it %s", async (_, chunks, code, message) => {

@@ -7,6 +7,7 @@ import { emptyRing } from "#protocol/ring/ring";
 import type { TraceRecord } from "#protocol/trace";
 import { catalogue } from "#machines/catalogue";
 import { type RequestResult, RequestSupervisor } from "#services/ring/requests";
+import { maxOpenBytes } from "#services/runtime/quota";
 import { Tracer } from "#services/runtime/tracer";
 import { ManualClock } from "#test/support/manual-clock";
 import { VirtualClock } from "#test/support/virtual-clock";
@@ -56,6 +57,27 @@ describe("a request's crash", () => {
     }
     expect(results.map(({ end }) => end)).toEqual(["failed", "met", "met"]);
     expect(requests.size).toBe(0);
+  });
+});
+
+describe("the replies that open requests hold", () => {
+  it.each([200_000, 1_000_000])("stay near the limit, and their room comes back: values of %i bytes", (bytes) => {
+    const { requests, results } = make();
+    const body = { kind: "found", value: new Uint8Array(bytes), stamp: null };
+    let last = 100;
+    const reply = (req, partition) =>
+      requests.receive(`n${partition - 11}`, { type: "vnodeReply", req, partition, body });
+    const get = () => {
+      requests.begin({ ...question, op: "get", value: null }, input, "c:1", (result) => void results.push(result));
+      reply(++last, 12);
+    };
+    const fitting = Math.ceil(maxOpenBytes / bytes);
+    for (let count = 0; count < fitting + 2; count++) get();
+    expect(results).toMatchObject([{ isOverQuota: true }, { isOverQuota: true }]);
+    for (const partition of [13, 14]) reply(101, partition);
+    get();
+    expect(results.slice(2)).toMatchObject([{ end: "met" }]);
+    expect(requests.size).toBe(fitting);
   });
 });
 
