@@ -1,4 +1,5 @@
 /** Writes a page of a key's history. */
+import { invalid } from "#services/rpc/arguments";
 import type { Revision } from "#services/types/public-types";
 import { entryText, Page } from "./replies.ts";
 
@@ -12,6 +13,7 @@ export function historyPage(
   cursor: string | null,
   maxBytes: number,
 ): string {
+  if (cursor !== null && !/^[\w.]+-\d+$/.test(cursor)) throw invalid('"cursor" must be one that history has returned');
   const versions = [...revisions.map((one) => (one.type === "put" ? one.version : "")), "end"];
   const cursorAt = (at: number): string => {
     const put = versions.findIndex((version, index) => index >= at && version !== "");

@@ -30,7 +30,7 @@ export function addKvHistory(kv: Command, terminal: Terminal, connect: Connect):
         const store = await storeNamed(client, ensemble, within(timeout));
         if (key !== undefined) return print(await store.history(key, within(timeout)), json === true, terminal);
         const history = await internalsOf(store).keepHistory(keep, within(timeout));
-        const text = `${ensemble} keeps ${history === 0 ? "no" : history} revisions of each key`;
+        const text = `${ensemble} keeps ${history === 0 ? "no revisions" : `${history} revisions of each key`}`;
         return terminal.out(`${json === true ? toJson({ history }) : text}\n`);
       });
     });

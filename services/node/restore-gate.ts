@@ -47,6 +47,10 @@ export class RestoreGate {
       if (isClosingKey(key)) this.#candidates.add(key);
   }
 
+  get isClosed(): boolean {
+    return this.#mark() !== undefined;
+  }
+
   refusal(request: ClientRequest): Result | null {
     if (hasPass(request)) return this.#refusalOfRestore(request);
     if (writesMark(request)) return reserved;

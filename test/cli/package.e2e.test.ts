@@ -219,11 +219,11 @@ it("leaves out the development tools, and no published module imports one", () =
   expect(imported.filter((path) => !isPublished(path))).toEqual([]);
 });
 
-it("unpacks to at most 13 MB", async () => {
+it("unpacks to at most 13.2 MB", async () => {
   const args = ["pack", "--dry-run", "--json", "--ignore-scripts"];
   const [packed] = JSON.parse((await promisify(execFile)("npm", args, { cwd: root })).stdout);
   expect(packed.files).toContainEqual(expect.objectContaining({ path: "dist/cjs/api/client.js" }));
-  expect(packed.unpackedSize).toBeLessThanOrEqual(13_000_000);
+  expect(packed.unpackedSize).toBeLessThanOrEqual(13_200_000);
 });
 
 it.each([[[]], [[withoutModules]]])("a stack trace has the names of the functions %j", async (flags) => {

@@ -25,3 +25,7 @@ it("pages of drawn histories", () =>
       },
     ),
   ));
+
+it.each(["zz", "!!", "-1", "99999", "1.2-", "end-x"])("the cursor %j is refused", (cursor) => {
+  expect(() => historyPage("k", [], cursor, 1000)).toThrow(expect.objectContaining({ code: "INVALID_ARGUMENT" }));
+});

@@ -154,7 +154,8 @@ export class Flow implements FlowState {
     allowance.untilMs = nowMs + allowanceMs;
     if (request.state !== "admitted" && kind === "admitted") {
       // A receiver of 0.10.0 admits a whole message, and takes smaller ones without a limit.
-      const bytes = creditBytes ?? request.bytes + minWindowBytes;
+      // Changes are dropped if they wait, so they get the window that their own pace has shown.
+      const bytes = creditBytes ?? request.bytes + (this.#changeBytes > 0 ? this.#sent.bytes : minWindowBytes);
       if (bytes >= this.#credit.bytes) this.#credit = { ...this.#credit, bytes, untilMs: nowMs + repeatMs };
     }
     if (request.state !== "admitted") request.state = kind === "wait" ? "waiting" : "admitted";

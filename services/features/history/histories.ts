@@ -22,7 +22,7 @@ import { type SingleWritePorts, writeSingle } from "./single-writes.ts";
 import { HistoryUpkeep, type UpkeepPorts } from "./upkeep.ts";
 
 export interface HistoryPorts
-  extends Omit<SingleWritePorts, "recorder" | "expiredAtMs" | "objects">, Pick<UpkeepPorts, "objects" | "isServing"> {
+  extends Omit<SingleWritePorts, "recorder" | "expiredAtMs" | "objects">, Omit<UpkeepPorts, "recorder" | "leader"> {
   /** The limit on the total size of the values in one reply. */
   maxReplyBytes(): number;
   isOfRestore(request: Operation["request"]): boolean;
@@ -76,7 +76,10 @@ export class Histories {
       const isSame = value === null || (wanted === kept() && holds.damage.size === 0);
       const result = isSame ? ok(toJsonBytes(kept())) : lacksAllKeys(operation);
       if (result !== null) return (leader.respondConfirmed(operation, result), release());
-      const respond = (end: Result): void => operation.respond(end.code === "ok" ? ok(value) : end);
+      const respond = (end: Result): void => {
+        if (kept() > 0) this.upkeep.searchAgain();
+        operation.respond(end.code === "ok" ? ok(value) : end);
+      };
       const writes = [{ key: historyKey, value: toJsonBytes(wanted) }];
       return commits.run({ operation: { ...operation, respond }, commit: { checks: [], writes }, objects, release });
     });

@@ -20,7 +20,8 @@ export const noHead: Head = { next: 1, slots: "", version: "" };
 export const noValue: Uint8Array = new Uint8Array();
 /** The version of a put that has no ballot yet. */
 export const comingVersion = "?";
-const allSlots = Array.from({ length: maxRevisions }, (_, at) => String.fromCharCode(48 + at));
+export const slotAt = (index: number): string => String.fromCharCode(48 + index);
+const allSlots = Array.from({ length: maxRevisions }, (_, at) => slotAt(at));
 /** This character sorts after every slot. */
 export const afterSlots = "~";
 

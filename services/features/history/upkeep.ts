@@ -1,14 +1,16 @@
 /**
- * Follows up the changes that the core makes by itself: it records the expiry of a key, and deletes the slots of an
- * expired head. A new leader searches the histories once, for what its predecessor has left.
+ * Does what no client's write does: it records the expiry of a key, saves a value from before the setting that will
+ * expire, and deletes the slots of an expired head and the surplus ones. It searches the keys once for each leader and
+ * each change of the setting.
  */
-import { headKeyOf, historiesEnd, historiesStart, isHistoryKey, keyOfHistory } from "#protocol/operations/history";
+import { headKeyOf, historiesStart, isHistoryKey, keyOfHistory } from "#protocol/operations/history";
+import { afterAllKeys, keyAfter } from "#protocol/operations/key-order";
 import type { TimerHandle } from "#protocol/ports";
 import { internalGet, type Operation } from "../../consensus/leader/operation.ts";
 import type { PeerObjects } from "../../consensus/objects.ts";
 import { isTombstoneHash } from "../../storage/objects/content-hash.ts";
 import { holdTimeoutMs } from "../transactions/commit-record.ts";
-import { afterSlots } from "./history-edit.ts";
+import { afterSlots, slotAt } from "./history-edit.ts";
 import { HistoryHolds, type HoldPorts } from "./history-holds.ts";
 import type { Recorder } from "./recorder.ts";
 
@@ -18,10 +20,14 @@ export interface UpkeepPorts extends HoldPorts {
   wallMs(): number;
   /** Whether the leader serves requests. */
   isServing(): boolean;
+  /** Whether `isExpiring` knows all keys, and no restore is about to bring their revisions. */
+  maySearch(): boolean;
+  isExpiring(key: string): boolean;
 }
 
-/** So many histories are mended at a time, and examined in a step of the search. */
+/** So many histories are mended at a time. */
 const maxAtOnce = 128;
+const keysPerStep = 512;
 const stepMs = 20;
 const retryMs = 1000;
 
@@ -55,6 +61,16 @@ export class HistoryUpkeep {
     else if (this.#ports.kept() > 0 && this.#ports.hasHistory(key)) this.note(key, Math.floor(this.#ports.wallMs()));
   }
 
+  /** Takes note that a key gets a lifetime without a revision. */
+  touched(key: string): void {
+    if (this.#ports.kept() > 0 && this.#lacksHistory(key)) this.note(key);
+  }
+
+  searchAgain(): void {
+    this.#searchFrom = historiesStart;
+    this.#schedule(stepMs);
+  }
+
   note(key: string, expiredAtMs = this.expiredAtMs(key)): void {
     this.#waiting.set(key, expiredAtMs);
     this.#schedule(stepMs);
@@ -65,7 +81,7 @@ export class HistoryUpkeep {
     this.#timer ??= this.#ports.clock.setTimer(() => {
       this.#timer = undefined;
       if (!this.#ports.isServing()) return this.#schedule(retryMs);
-      if (this.#waiting.size === 0) this.#search();
+      if (this.#waiting.size === 0 && this.#ports.maySearch()) this.#search();
       for (const [key, expiredAtMs] of this.#waiting) {
         if (this.#running.size >= maxAtOnce) break;
         if (!this.#running.has(key)) this.#mend(key, expiredAtMs);
@@ -74,21 +90,33 @@ export class HistoryUpkeep {
     }, ms);
   }
 
-  /** Only an absent key and an absent head can need anything, which the index shows. */
+  /** The index shows which keys may need anything, so the search reads no value. */
   #search(): void {
-    const { objects } = this.#ports;
-    const isAbsent = (key: string): boolean => {
-      const leaf = objects.leaf(key);
-      return leaf.kind !== "found" || isTombstoneHash(leaf.entry.hash);
-    };
-    for (let left = maxAtOnce; left > 0 && this.#searchFrom !== null; left -= 1) {
-      const found = objects.firstKey({ start: this.#searchFrom, end: historiesEnd });
+    const { objects, kept, isExpiring } = this.#ports;
+    for (let left = keysPerStep; left > 0 && this.#searchFrom !== null; left -= 1) {
+      const found = objects.firstKey({ start: this.#searchFrom, end: afterAllKeys });
       if (found === undefined) return void (this.#searchFrom = null);
-      const key = keyOfHistory(found);
-      if (found !== headKeyOf(key) || isAbsent(key)) this.#waiting.set(key, null);
-      this.#searchFrom = headKeyOf(key) + afterSlots;
+      if (isHistoryKey(found)) {
+        const key = keyOfHistory(found);
+        const head = headKeyOf(key);
+        const mayHaveSurplus = objects.firstKey({ start: head + slotAt(kept()), end: head + afterSlots }) !== undefined;
+        if (found !== head || mayHaveSurplus || this.#isAbsent(key)) this.#waiting.set(key, null);
+        this.#searchFrom = head + afterSlots;
+      } else {
+        if (isExpiring(found) && this.#lacksHistory(found)) this.#waiting.set(found, null);
+        this.#searchFrom = keyAfter(found);
+      }
     }
     return undefined;
+  }
+
+  #lacksHistory(key: string): boolean {
+    return this.#ports.hasHistory(key) && this.#isAbsent(headKeyOf(key));
+  }
+
+  #isAbsent(key: string): boolean {
+    const leaf = this.#ports.objects.leaf(key);
+    return leaf.kind !== "found" || isTombstoneHash(leaf.entry.hash);
   }
 
   #mend(key: string, expiredAtMs: number | null): void {

@@ -121,18 +121,21 @@ describe("the messages of a bucket", () => {
   it.each<[object, Record<string, string>, number, object]>([
     [{}, { "Nats-TTL": "2" }, 0, {}],
     [{}, { "KV-Operation": "DEL" }, 0, { value: undefined }],
-    [{}, { "KV-Operation": "PURGE" }, 0, { value: undefined }],
-    [{}, { "Nats-Marker-Reason": "MaxAge" }, 0, { value: undefined }],
+    [{}, { "KV-Operation": "PURGE" }, 0, { value: undefined, removal: "purge" }],
+    [{}, { "Nats-Marker-Reason": "MaxAge" }, 0, { value: undefined, removal: "expire" }],
     [expiring, {}, 1000, { ttlMs: 9000, endMs: 8050 }],
     [expiring, {}, -1000, { ttlMs: 9000, endMs: 9050 }],
     [{ config: { max_age: 0, allow_msg_ttl: true } }, { "Nats-TTL": "2" }, 1000, { ttlMs: 2000, endMs: 1050 }],
   ])("in the stream %j, with the headers %j and the age %d ms, give %j", async (info, fields, ageMs, expected) => {
-    expect(await read(info, fields, ageMs)).toEqual({ entry: { ...entry, ...expected }, said: [] });
+    expect(await read(info, fields, ageMs)).toEqual({
+      entry: { ...entry, atMs: serverMs - ageMs, ...expected },
+      said: [],
+    });
   });
 
   it("expire by this machine's clock, with a warning, if the server tells no time", async () => {
     expect(await read(expiring, {}, 0, false)).toEqual({
-      entry: { ...entry, ttlMs: 9000, endMs: 8750 },
+      entry: { ...entry, atMs: serverMs, ttlMs: 9000, endMs: 8750 },
       said: [expect.stringContaining("does not tell its time")],
     });
   });

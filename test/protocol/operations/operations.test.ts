@@ -8,7 +8,7 @@ describe("the table of operations", () => {
     expect(clientOps.slice(0, 18)).toEqual(released.split(" "));
   });
 
-  it("demands the right to write for every write", () => {
-    expect(clientOps.filter((op) => isWriteOp(op) && operations[op].access !== "write")).toEqual([]);
+  it("demands the right to write for every write but keepHistory, whose leader asks for it only for a change", () => {
+    expect(clientOps.filter((op) => isWriteOp(op) && operations[op].access !== "write")).toEqual(["keepHistory"]);
   });
 });

@@ -148,6 +148,14 @@ limit("size of a commit", async ({ at, past }) => {
   await past(commit(maxValueBytes + 1), maxValueBytes);
 });
 
+limit("revisions of a key", async ({ figure, at, past }) => {
+  const { client, store, end } = await oneNode({ settings: { maxValueBytes: 2 * figure(1) } });
+  await at(end(client.admin.ensureEnsemble("demo", { history: figure(0) })));
+  await past(end(client.admin.ensureEnsemble("demo", { history: figure(0) + 1 })), figure(0));
+  await at(end(store.put("k", bufferOf(figure(1)))));
+  await past(end(store.put("k", bufferOf(1.1 * figure(1)))), "\\d+");
+});
+
 limit("watches and mirrors", async ({ figure, at, past }) => {
   const { store, end, flood } = await oneNode();
   const watch = (n: number) => toJsonBytes({ id: `w${n}`, start: "", end: "", values: true, isOver: false });

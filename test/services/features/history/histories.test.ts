@@ -25,6 +25,33 @@ it("an existing value begins its history, without a time or a user", async () =>
   ]);
 });
 
+it("an existing value that expires keeps its revision, whenever it has got its lifetime", async () => {
+  const { cluster, client, store, end, told } = await keeping(0);
+  const session = await end(store.session());
+  await end(store.put("ttl", 1, { ttlMs: 20_000 }));
+  await end(store.put("session", 2, { session }));
+  await end(store.put("touched", 3));
+  await end(client.admin.ensureEnsemble("demo", { history: 5 }));
+  await cluster.clock.advance(2000);
+  await end(store.touch("touched", 500));
+  await end(session.end());
+  await cluster.clock.advance(30_000);
+  for (const [at, key] of ["ttl", "session", "touched"].entries()) expect(await told(key)).toEqual([at + 1, "expire"]);
+});
+
+it.each([false, true])("a lower number erases the surplus of keys that nobody writes: crash %s", async (crashes) => {
+  const { cluster, client, store, end, told } = await keeping(9);
+  const counts = [1, 3, 4, 9, 14];
+  for (const count of counts) for (let n = 1; n <= count; n += 1) await end(store.put(`k${count}`, n));
+  await cluster.clock.advance(5000);
+  await end(client.admin.ensureEnsemble("demo", { history: 3 }));
+  if (crashes) cluster.kill((await cluster.serving()).name);
+  await cluster.clock.advance(20_000);
+  await end(client.admin.ensureEnsemble("demo", { history: 9 }));
+  for (const count of counts)
+    expect(await told(`k${count}`)).toEqual([count - 2, count - 1, count].filter((n) => n > 0));
+});
+
 it("the number can change, also through a node, and stays without the option", async () => {
   const { cluster, client, store, end, told } = await keeping(4);
   for (let n = 1; n <= 6; n += 1) await end(store.put("k", n));
