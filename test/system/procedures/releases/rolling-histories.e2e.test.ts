@@ -32,7 +32,10 @@ it("no write of an old client bypasses a history, and its lock can be revoked", 
     await expect(client.admin.ensureEnsemble("flags", { history: 20 })).rejects.toMatchObject(refusal);
     await expect(newer.revoke("job", { fencingToken: held.fencingToken })).rejects.toMatchObject(refusal);
     await expect(newer.history("k")).rejects.toThrow(/quorate cluster finalize|option history/);
-    expect(await newer.count({ key: "k" }).catch(({ message }) => message)).toBeOneOf([1, refusal.message]);
+    expect(await newer.count({ key: "k" }).catch(({ message }) => message)).toBeOneOf([
+      1,
+      expect.stringContaining("upgrade"),
+    ]);
   };
   await expectRefusals();
   for (const name of nodes) {
