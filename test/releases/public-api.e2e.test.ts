@@ -11,13 +11,13 @@ it("has exactly the entries, exports, types, commands and flags of the committed
   expect(names, 'run "npm run api:update", and give each break a row in the changelog').toEqual(listedNames());
 });
 
-it("takes undefined for each optional option under exactOptionalPropertyTypes, except for a guard", () => {
+it("takes undefined for each optional option under exactOptionalPropertyTypes, except for a guard and a token", () => {
   type Input = { path: string; takesUndefined: boolean };
   const inputs: Input[] = withTypes(installed(), (types: { optionalInputs(): Input[] }) => types.optionalInputs());
   expect(inputs).toContainEqual({ path: "value quorate connect (0) .servers", takesUndefined: true });
-  // An undefined guard is a lock that was not granted, so that write should not compile.
+  // An undefined guard is a lock that was not granted, so that write should not compile. An undefined token would revoke all holders.
   const strict = inputs.filter(({ takesUndefined }) => !takesUndefined).map(({ path }) => path);
-  expect(strict).toEqual(inputs.map(({ path }) => path).filter((path) => path.endsWith(" .guard")));
+  expect(strict).toEqual(inputs.map(({ path }) => path).filter((path) => / \.(guard|fencingToken)$/.test(path)));
 });
 
 it("exports every type that a public type mentions", () => {
