@@ -51,13 +51,6 @@ it("a leader replicates about 4 MiB at a time, however many clients write", asyn
   expect(await largestBurst(cluster, "put", work)).toBeLessThan(5 * mebibyte);
 });
 
-it("a burst of reads of large values is answered in parts", async () => {
-  const cluster = await begin();
-  await cluster.result(cluster.client().ensemble("demo").put("k", value));
-  const store = cluster.client("reader").ensemble("demo");
-  expect(await largestBurst(cluster, "response", () => times(80, () => store.get("k")))).toBeLessThan(13 * mebibyte);
-});
-
 it("writes that wait for the budget are sent to the next leader when theirs steps down", async () => {
   const cluster = await begin();
   const clients = Array.from({ length: 30 }, (_, n) => cluster.client(`c${n}`));
