@@ -139,6 +139,14 @@ const groups = [
     },
   },
   {
+    kind: "internal",
+    reason: "The test takes format 3 for that of a later release, or lists the charts without that of a watch.",
+    tests: {
+      "test/cli/commands/backup.e2e.test.ts": ["damage of the file is found before anything is written"],
+      "test/coverage/own-charts.e2e.test.ts": ["confirms no fault in any chart of the catalogue"],
+    },
+  },
+  {
     kind: "wrong result",
     reason: "An adapter's key that can mean only one state was refused.",
     tests: { "test/coverage/adapters.test.ts": ["a key that is no state is an error"] },
