@@ -11,9 +11,9 @@ import { workloadNames } from "#simulation/workloads/names";
 import { unstoredClock } from "#test/verification/planted/plants/expiry";
 import { buildSimulator } from "#test/verification/planted/simulator";
 
-it("500 seeds plan each fault for each workload that tolerates it, and for no other", () => {
+it("1,000 seeds plan each fault for each workload that tolerates it, and for no other", () => {
   const planned = new Set<string>();
-  for (let seed = 1; seed <= 500; seed += 1) {
+  for (let seed = 1; seed <= 1000; seed += 1) {
     const { setup, faults } = planRun(optionsOf(seed, { minutes: [0.05], nodes: [3] }));
     for (const name of setup.workloads ?? ["keys"]) for (const { kind } of faults) planned.add(`${name} ${kind}`);
   }
