@@ -76,10 +76,7 @@ export class Histories {
       const isSame = value === null || (wanted === kept() && holds.damage.size === 0);
       const result = isSame ? ok(toJsonBytes(kept())) : lacksAllKeys(operation);
       if (result !== null) return (leader.respondConfirmed(operation, result), release());
-      const respond = (end: Result): void => {
-        if (kept() > 0) this.upkeep.searchAgain();
-        operation.respond(end.code === "ok" ? ok(value) : end);
-      };
+      const respond = (end: Result): void => operation.respond(end.code === "ok" ? ok(value) : end);
       const writes = [{ key: historyKey, value: toJsonBytes(wanted) }];
       return commits.run({ operation: { ...operation, respond }, commit: { checks: [], writes }, objects, release });
     });

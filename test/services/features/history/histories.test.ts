@@ -39,6 +39,15 @@ it("an existing value that expires keeps its revision, whenever it has got its l
   for (const [at, key] of ["ttl", "session", "touched"].entries()) expect(await told(key)).toEqual([at + 1, "expire"]);
 });
 
+it("an existing value that expires keeps its revision if the leader crashes right after the option is set", async () => {
+  const { cluster, client, store, end, told } = await keeping(0);
+  await end(store.put("k", 1, { ttlMs: 25_000 }));
+  await end(client.admin.ensureEnsemble("demo", { history: 2 }));
+  cluster.kill((await cluster.serving()).name);
+  await cluster.clock.advance(50_000);
+  expect(await told("k")).toEqual([1, "expire"]);
+});
+
 it.each([false, true])("a lower number erases the surplus of keys that nobody writes: crash %s", async (crashes) => {
   const { cluster, client, store, end, told } = await keeping(9);
   const counts = [1, 3, 4, 9, 14];
